@@ -1,9 +1,8 @@
 //! Quorate moves an etcd cluster from its current version and membership to the declared ones, one member at a time,
 //! without losing quorum.
 //!
-//! The supported interface is the `quorate` command line and its JSON output. The Rust items of this crate exist for the
-//! binary and its tests. Released paths and signatures stay, and the changelog lists any type that gains a field or a variant.
-//! New features add no public items.
+//! The supported interface is the `quorate` command line and its JSON output. The crate has no Rust API: its modules are
+//! private, so that the compiler reports whatever is unused.
 //!
 //! Data flow:
 //!
@@ -19,49 +18,52 @@
 // The layout of an effect's future is computed through every call down to the transport.
 #![recursion_limit = "256"]
 
-pub mod artifact;
+mod artifact;
 mod atomic_file;
-pub mod backup;
-pub mod cli;
+mod backup;
+mod cli;
 mod clock;
-pub mod crypto;
+mod crypto;
 mod diff;
 mod doctor;
-pub mod drift;
+mod drift;
 mod erased;
-pub mod etcd;
-pub mod execute;
+mod etcd;
+mod execute;
 mod facts;
+#[doc(hidden)]
+pub mod for_tests;
 mod formats;
 #[cfg(any(test, feature = "fuzz"))]
-#[doc(hidden)]
-pub mod fuzzing;
+mod fuzzing;
 mod health;
-pub mod host;
-pub mod import;
-pub mod journal;
-pub mod knowledge;
+mod host;
+mod import;
+mod journal;
+mod knowledge;
 mod kubernetes;
-mod legacy;
-pub mod observe;
+mod observe;
 mod pki;
-pub mod plan;
-pub mod runtime;
-#[doc(hidden)]
-pub mod s3;
+mod plan;
+mod runtime;
 mod sandbox;
-pub mod session;
-pub mod settings;
+mod session;
+mod settings;
 #[cfg(any(test, feature = "sim"))]
-pub mod sim;
+mod sim;
 mod site;
-pub mod spec;
-pub mod state;
-pub mod store;
-pub mod units;
-pub mod view;
-pub mod watch;
+mod spec;
+mod state;
+mod store;
+mod units;
+mod view;
+mod watch;
 mod yaml;
 
 #[cfg(test)]
 mod tests;
+
+/// The program's entry point.
+pub fn main() -> std::process::ExitCode {
+    backup::relay_if_asked().unwrap_or_else(cli::main)
+}

@@ -115,11 +115,9 @@ pub(super) fn install(prepared: &Path, place: &Path, mut release: Release) -> io
     let mut tries = 0;
     while let Err(error) = std::fs::rename(prepared, place) {
         // Another process installed it first.
-        if load(place, &release.version, &release.platform).is_some_and(|existing| same_release(&existing, &release)) {
-            // An earlier release of quorate kept no archive.
-            if prepared.join(ARCHIVE).exists() {
-                std::fs::rename(prepared.join(ARCHIVE), place.join(ARCHIVE))?;
-            }
+        let is_complete = place.join(ARCHIVE).exists() == prepared.join(ARCHIVE).exists();
+        let existing = load(place, &release.version, &release.platform);
+        if is_complete && existing.is_some_and(|existing| same_release(&existing, &release)) {
             return Ok(release);
         }
         // The existing entry differs, so move it aside atomically. Another process may be doing the same.

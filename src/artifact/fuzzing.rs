@@ -36,7 +36,7 @@ pub fn archive(packed: &[u8], into: &Path) {
                 assert_eq!(check_program(&bytes[..HEADER], &Platform::linux("amd64")), Ok(()));
             }
         }
-        Err(UnpackError::Content(why)) => assert_displayable(&error_text(&why, &[], Style::plain(80))),
+        Err(UnpackError::Content(why)) => assert_displayable(&error_text(&why, &[], None, Style::plain(80))),
         Err(UnpackError::Local(error)) => panic!("{error}"),
     }
 }

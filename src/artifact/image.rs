@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use super::digests::{DIGESTS, Origin};
 use super::unpack::{self, Limits, UnpackError};
-use super::{Checked, Platform, Release, cache};
-use crate::units::{Sha256, Version};
+use super::{Platform, Release, cache};
+use crate::units::{Sha256, Verification, Version};
 
 /// Ends the name of the directory.
 const SUFFIX: &str = "image";
@@ -41,20 +41,14 @@ impl Image {
     fn load(&self, place: &Path) -> Option<Release> {
         let release = cache::load(place, &self.version, &self.platform)?;
         let is_this_image = release.source == self.name && release.archive_sha256 == Some(self.digest);
-        is_this_image.then_some(Release { checked: Checked::Image, ..release })
+        is_this_image.then_some(Release { checked: Verification::Image, ..release })
     }
 
     /// Reads and hashes files.
     pub(crate) fn cached(&self, cache: &Path) -> Option<Release> {
         DIGESTS.load(cache);
-        let place = self.place(cache);
-        // Up to 0.3.0, they were cached in the place of the archive's programs.
-        let former_place = cache::release_dir(cache, &self.version, &self.platform);
-        if !place.exists() && self.load(&former_place).is_some() {
-            std::fs::rename(&former_place, &place).ok()?;
-        }
         // Behind a link, the directory would have another name.
-        let release = self.load(&place).filter(|release| is_from_host(&release.dir));
+        let release = self.load(&self.place(cache)).filter(|release| is_from_host(&release.dir));
         DIGESTS.save(cache);
         release
     }
@@ -82,7 +76,7 @@ impl Image {
         let Self { name, digest, version, platform } = self;
         let dir = place.clone();
         let archive_sha256 = Some(digest);
-        let checked = Checked::Image;
+        let checked = Verification::Image;
         let release = Release { version, platform, dir, binaries, source: name, archive_sha256, checked };
         let release = cache::install(&prepared, &place, release).map_err(local)?;
         DIGESTS.remember_programs(Origin::Image(digest), &release);

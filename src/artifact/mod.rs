@@ -33,7 +33,7 @@ use serde::{Deserialize, Serialize};
 use self::digests::DIGESTS;
 use self::search::Search;
 use crate::spec::model::ReleaseSource;
-use crate::units::{Bytes, Sha256, Version};
+use crate::units::{Bytes, Sha256, Verification, Version};
 
 /// A verified release on this machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -48,7 +48,7 @@ pub struct Release {
     pub source: String,
     /// The digest of the archive, or `None` if the source was a directory.
     pub archive_sha256: Option<Sha256>,
-    pub checked: Checked,
+    pub checked: Verification,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,20 +56,6 @@ pub struct Binary {
     pub path: PathBuf,
     pub sha256: Sha256,
     pub size: Bytes,
-}
-
-/// How the archive was verified.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Checked {
-    /// Against a digest in the spec or in quorate's built-in knowledge.
-    Pinned,
-    /// Against the source's `SHA256SUMS` file.
-    Sums,
-    /// Not verified. The first download is trusted, and later ones must match it.
-    FirstUse,
-    /// The programs were copied from an image, whose digest stands for that of the archive.
-    Image,
 }
 
 /// A release that a search has found.
@@ -109,18 +95,8 @@ pub async fn in_cache(
 
 /// Returns a release from the cache, or fetches it from the first of `sources` that has it. `known` maps an upstream
 /// file name to its digest in quorate's built-in knowledge, if there is one.
-pub async fn resolve(
-    sources: &[ReleaseSource],
-    version: &Version,
-    platform: &Platform,
-    cache: &Path,
-    known: impl Fn(&str) -> Option<Sha256>,
-    progress: &(dyn Fn(Fetched) + Send + Sync),
-) -> Result<Release, ArtifactError> {
-    Ok(find(sources, version, platform, cache, known, progress).await?.release)
-}
-
-/// Like [`resolve`], but also reports whether the cache had to be believed.
+///
+/// Also reports whether the cache had to be believed.
 pub(crate) async fn find(
     sources: &[ReleaseSource],
     version: &Version,

@@ -13,10 +13,10 @@ use super::digests::{DIGESTS, Listed, Origin, SumsEntry};
 use super::fetch::{self, DownloadError, DownloadLimits};
 use super::unpack::{self, Limits, UnpackError};
 use super::wanted::{Location, ResolvedSource, Sums, find_in_sums, redact_url, top_dir};
-use super::{ArtifactError, Attempt, Binary, Checked, Fetched, Found, Platform, Release, cache};
+use super::{ArtifactError, Attempt, Binary, Fetched, Found, Platform, Release, cache};
 use crate::erased::tasks;
 use crate::spec::model::ReleaseSource;
-use crate::units::{Bytes, Sha256, Version};
+use crate::units::{Bytes, Sha256, Verification, Version};
 
 pub(super) struct Search<'a> {
     pub version: &'a Version,
@@ -44,7 +44,7 @@ enum Cached {
 
 /// The digest that an archive must have.
 enum Expected {
-    Digest(Sha256, Checked),
+    Digest(Sha256, Verification),
     /// No digest is available.
     Any,
     /// Why the checksum file could not be read.
@@ -144,7 +144,7 @@ impl<'a> Search<'a> {
         };
         let Some(recorded) = self.blocking(load).await? else { return Ok(Cached::Nothing) };
         // What the record says about its own verification counts for nothing.
-        let release = Release { checked: Checked::FirstUse, ..recorded };
+        let release = Release { checked: Verification::FirstUse, ..recorded };
         for wanted in declared.iter().filter(|wanted| wanted.name == release.source) {
             if let Location::File(path) = &wanted.place {
                 let path = path.clone();
@@ -171,7 +171,7 @@ impl<'a> Search<'a> {
         wanted: &ResolvedSource,
         release: Release,
         digest: Sha256,
-        checked: Checked,
+        checked: Verification,
     ) -> Result<Cached, ArtifactError> {
         if DIGESTS.came_from(Origin::Archive(digest), &release) {
             return Ok(Cached::Usable(Release { checked, ..release }));
@@ -230,7 +230,7 @@ impl<'a> Search<'a> {
         };
         let checked = match self.expected(wanted, WebSums::Fetched).await? {
             Expected::Unknown(reason) => return Ok(SearchOutcome::Missing(reason)),
-            Expected::Any => Checked::FirstUse,
+            Expected::Any => Verification::FirstUse,
             Expected::Digest(expected, checked) if expected == digest => {
                 tracing::debug!(source = wanted.name, %digest, "the digest matches");
                 checked
@@ -246,7 +246,7 @@ impl<'a> Search<'a> {
         wanted: &ResolvedSource,
         staging_dir: tempfile::TempDir,
         digest: Sha256,
-        checked: Checked,
+        checked: Verification,
     ) -> Result<Release, ArtifactError> {
         let archive = staging_dir.path().join(cache::ARCHIVE);
         let top = top_dir(self.version, self.platform);
@@ -289,7 +289,7 @@ impl<'a> Search<'a> {
             unpack::copy_from_dir(&path, &platform, &dir, limits)
         });
         let binaries = self.check_unpacked(wanted, copying.await)?;
-        self.install(wanted, staging_dir, binaries, None, Checked::FirstUse).await.map(SearchOutcome::Found)
+        self.install(wanted, staging_dir, binaries, None, Verification::FirstUse).await.map(SearchOutcome::Found)
     }
 
     async fn install(
@@ -298,7 +298,7 @@ impl<'a> Search<'a> {
         staging_dir: tempfile::TempDir,
         binaries: BTreeMap<String, Binary>,
         archive_sha256: Option<Sha256>,
-        checked: Checked,
+        checked: Verification,
     ) -> Result<Release, ArtifactError> {
         let release = Release {
             version: self.version.clone(),
@@ -322,7 +322,7 @@ impl<'a> Search<'a> {
 
     async fn expected(&self, wanted: &ResolvedSource, web_sums: WebSums) -> Result<Expected, ArtifactError> {
         if let Some(pin) = wanted.pin {
-            return Ok(Expected::Digest(pin, Checked::Pinned));
+            return Ok(Expected::Digest(pin, Verification::Pinned));
         }
         match &wanted.sums {
             Sums::None => Ok(Expected::Any),
@@ -332,7 +332,7 @@ impl<'a> Search<'a> {
             Sums::Declared(Location::File(path)) => {
                 let sums_name = path.display().to_string();
                 match read_sums(path, self.download_limits.sums).await {
-                    Ok(text) => Ok(Expected::Digest(self.digest_in(&text, &sums_name, wanted)?, Checked::Sums)),
+                    Ok(text) => Ok(Expected::Digest(self.digest_in(&text, &sums_name, wanted)?, Verification::Sums)),
                     Err(error) => Ok(Expected::Unknown(format!("{sums_name}: {error}"))),
                 }
             }
@@ -349,7 +349,7 @@ impl<'a> Search<'a> {
         let is_optional = matches!(wanted.sums, Sums::Optional(_));
         match (web_sums, DIGESTS.listing(&entry)) {
             (WebSums::Fetched, _) => {}
-            (_, Some(Listed::Digest(digest))) => return Ok(Expected::Digest(digest, Checked::Sums)),
+            (_, Some(Listed::Digest(digest))) => return Ok(Expected::Digest(digest, Verification::Sums)),
             (_, Some(Listed::NoFile)) if is_optional => return Ok(Expected::Any),
             (WebSums::Remembered, _) => return Ok(Expected::Unknown(format!("{} has not been read", entry.sums))),
             (WebSums::RememberedOrFetched, _) => {}
@@ -358,7 +358,7 @@ impl<'a> Search<'a> {
             Ok(text) => {
                 let digest = self.digest_in(&text, &entry.sums, wanted)?;
                 DIGESTS.remember_listing(entry, Listed::Digest(digest));
-                Ok(Expected::Digest(digest, Checked::Sums))
+                Ok(Expected::Digest(digest, Verification::Sums))
             }
             Err(DownloadError::NotFound(_)) if is_optional => {
                 DIGESTS.remember_listing(entry, Listed::NoFile);
@@ -449,10 +449,10 @@ fn source_is_unchanged(path: &Path, release: &Release) -> bool {
     }
 }
 
-fn wrong_digest(wanted: &ResolvedSource, actual: Sha256, expected: Sha256, checked: Checked) -> ArtifactError {
+fn wrong_digest(wanted: &ResolvedSource, actual: Sha256, expected: Sha256, checked: Verification) -> ArtifactError {
     let origin = match checked {
-        Checked::Pinned => "the pinned digest",
-        Checked::Sums | Checked::FirstUse | Checked::Image => "the digest in its SHA256SUMS",
+        Verification::Pinned => "the pinned digest",
+        Verification::Sums | Verification::FirstUse | Verification::Image => "the digest in its SHA256SUMS",
     };
     ArtifactError::Refused {
         source_name: wanted.name.clone(),

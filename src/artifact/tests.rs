@@ -147,7 +147,7 @@ async fn a_pinned_release_is_fetched_once_and_verified_each_time() {
     let cache = tempfile::tempdir().unwrap();
     let sources = [pinned(&server.url("/etcd.tar.gz"), Sha256::of(&archive))];
     let release = get(cache.path(), &sources).await.unwrap();
-    assert_eq!((release.checked, release.archive_sha256), (Checked::Pinned, Some(Sha256::of(&archive))));
+    assert_eq!((release.checked, release.archive_sha256), (Verification::Pinned, Some(Sha256::of(&archive))));
     assert_eq!(release.dir, cache.path().canonicalize().unwrap().join("releases/3.5.33-linux-amd64"));
     for (name, binary) in &release.binaries {
         assert_eq!(binary.path, release.dir.join(name));
@@ -299,13 +299,13 @@ async fn a_file_is_checked_by_sums_or_by_a_pin_or_marked_as_first_use() {
     let error = get(fresh().path(), std::slice::from_ref(&with_sums)).await.unwrap_err().to_string();
     assert!(error.contains("the digest in its SHA256SUMS is"), "{error}");
     std::fs::write(&sums, format!("{digest}  etcd-v3.5.33-linux-amd64.tar.gz\n")).unwrap();
-    assert_eq!(get(fresh().path(), &[with_sums]).await.unwrap().checked, Checked::Sums);
+    assert_eq!(get(fresh().path(), &[with_sums]).await.unwrap().checked, Verification::Sums);
 
     let cache = fresh();
     let unchecked = [ReleaseSource::Url(source(&url))];
-    assert_eq!(get(cache.path(), &unchecked).await.unwrap().checked, Checked::FirstUse);
+    assert_eq!(get(cache.path(), &unchecked).await.unwrap().checked, Verification::FirstUse);
     // A matching pin that is added later accepts the cached release. A different pin fetches from the source again.
-    assert_eq!(get(cache.path(), &[pinned(&url, digest)]).await.unwrap().checked, Checked::Pinned);
+    assert_eq!(get(cache.path(), &[pinned(&url, digest)]).await.unwrap().checked, Verification::Pinned);
     let error = get(cache.path(), &[pinned(&url, Sha256::of(b"other"))]).await.unwrap_err();
     assert!(error.to_string().contains("the pinned digest is"), "{error}");
 
@@ -329,7 +329,7 @@ async fn a_directory_is_a_source_and_changes_in_it_are_detected() {
     let url = format!("file://{}/my%20build", dir.path().display());
     let sources = [ReleaseSource::Url(source(&url))];
     let release = get(&cache, &sources).await.unwrap();
-    assert_eq!((release.binaries.len(), release.archive_sha256, release.checked), (2, None, Checked::FirstUse));
+    assert_eq!((release.binaries.len(), release.archive_sha256, release.checked), (2, None, Verification::FirstUse));
     assert_eq!(get(&cache, &sources).await.unwrap(), release);
     std::fs::write(build_dir.join("etcd"), program(2)).unwrap();
     let changed = get(&cache, &sources).await.unwrap();
@@ -472,7 +472,7 @@ async fn a_cache_that_cannot_be_proved_is_used_only_without_a_source() {
         std::fs::remove_file(&path).unwrap();
         let offline = search(&cache, &sources, &platform).await.unwrap();
         assert!(offline.is_unproved);
-        assert_eq!((offline.release.checked, etcd_on_disk(&release)), (Checked::FirstUse, edited));
+        assert_eq!((offline.release.checked, etcd_on_disk(&release)), (Verification::FirstUse, edited));
 
         std::fs::write(&path, &archive).unwrap();
         let online = search(&cache, &sources, &platform).await.unwrap();
@@ -493,7 +493,7 @@ async fn a_cached_release_is_checked_against_the_checksum_file_as_it_is_now() {
         [ReleaseSource::Url(UrlSource { sha256sums: Some(format!("file://{}", sums.display())), ..source(&url) })];
     std::fs::write(&path, &archive).unwrap();
     std::fs::write(&sums, format!("{}  etcd.tar.gz\n", Sha256::of(&archive))).unwrap();
-    assert_eq!(get(&cache, &sources).await.unwrap().checked, Checked::Sums);
+    assert_eq!(get(&cache, &sources).await.unwrap().checked, Verification::Sums);
     std::fs::write(&sums, format!("{}  etcd.tar.gz\n", Sha256::of(b"other"))).unwrap();
     let error = get(&cache, &sources).await.unwrap_err().to_string();
     assert!(error.contains("the digest in its SHA256SUMS is"), "{error}");
@@ -502,28 +502,27 @@ async fn a_cached_release_is_checked_against_the_checksum_file_as_it_is_now() {
 }
 
 #[test]
-fn the_programs_of_an_image_move_out_of_the_place_of_an_archive() {
+fn the_programs_of_an_image_are_cached_apart_from_those_of_an_archive() {
     let dir = tempfile::tempdir().unwrap();
     let cache = dir.path().join("cache");
     for name in ["etcd", "etcdctl"] {
         std::fs::write(dir.path().join(name), platform::tests::elf("amd64")).unwrap();
     }
     let platform = Platform::linux("amd64");
-    let former_place = cache::release_dir(&cache, &VERSION, &platform);
+    let place_of_archive = cache::release_dir(&cache, &VERSION, &platform);
     let image = Image { name: "etcd:3.5.33".into(), digest: Sha256::of(b"image"), version: VERSION, platform };
     let release = image.clone().install(dir.path(), true, &cache).unwrap();
     assert!(!may_supplement_image(&release.dir.join("etcdutl")));
     let supplemented = image.clone().install(dir.path(), false, &dir.path().join("other")).unwrap();
     assert!(may_supplement_image(&supplemented.dir.join("etcdutl")));
-    assert!(is_from_host(&release.dir) && !is_from_host(&former_place));
+    assert!(is_from_host(&release.dir) && !is_from_host(&place_of_archive));
 
-    std::fs::rename(&release.dir, &former_place).unwrap();
     assert_eq!(image.cached(&cache).as_ref(), Some(&release));
     assert!(image.was_installed_as(&release));
     edit_cached(&release, "etcd");
     assert!(!image.was_installed_as(&image.cached(&cache).unwrap()));
 
-    std::fs::rename(&release.dir, &former_place).unwrap();
-    std::os::unix::fs::symlink(&former_place, &release.dir).unwrap();
+    std::fs::rename(&release.dir, &place_of_archive).unwrap();
+    std::os::unix::fs::symlink(&place_of_archive, &release.dir).unwrap();
     assert_eq!(image.cached(&cache), None);
 }

@@ -13,7 +13,7 @@ use crate::fuzzing::{assert_displayable, assert_no_control_chars, scratch};
 use crate::view::{Style, error_text};
 
 fn assert_error_displayable(error: &BackupError) {
-    assert_displayable(&error_text(&error.to_string(), &[], Style::plain(80)));
+    assert_displayable(&error_text(&error.to_string(), &[], None, Style::plain(80)));
 }
 
 /// Checks that unpacking a v2 backup yields only WAL and raft snapshot files, under names that quorate generates.

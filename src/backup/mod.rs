@@ -15,7 +15,6 @@
 //! after 10,000 entries, with and without v3 keys). With the db of a v3 snapshot taken after that `.snap` was written,
 //! both start and have all v2 and v3 keys.
 
-mod compat;
 mod error;
 mod formats;
 #[cfg(any(test, feature = "fuzz"))]
@@ -32,35 +31,31 @@ mod taking;
 #[cfg(test)]
 mod tests;
 
-pub use compat::*;
 pub use error::BackupError;
-pub use formats::directory::{orphans, remove_orphan};
+pub use formats::directory::remove_orphan;
 pub(crate) use formats::identities::Identities;
-pub use formats::manifest::{
-    Broken, Check, EncryptedFile, Encryption, Listing, Manifest, StoredBackup, V2Content, V3Content, find,
-    has_manifest, list,
-};
+#[cfg(test)]
+pub use formats::manifest::list;
+pub use formats::manifest::{Listing, Manifest, StoredBackup, find, has_manifest};
 pub(crate) use formats::opened::PlainCopy;
 pub use formats::opened::{BackupFile, Opened};
+#[cfg(any(test, feature = "sim"))]
 pub use formats::pack::Packed;
 pub use formats::removed::removed_members;
 pub(crate) use formats::scope::{BackupScope, Owner};
 pub(crate) use formats::signing::load_signing_key;
-pub use formats::surplus::{Pruning, decide_pruning, prune};
+pub use formats::surplus::Pruning;
 pub(crate) use formats::trust::Trust;
-pub use formats::unfinished::{begin_restore, end_restore, unfinished_restore};
 pub(crate) use formats::{retention, saved_keys};
 pub(crate) use origin::Sifted;
 pub(crate) use pruning::why_not_counted;
 pub(crate) use rename::rename;
-pub use repository::verify_stored;
 pub(crate) use repository::{Occasion, PendingBackup, Repository};
 pub use restoring::assemble::{Assembled, Assembly, assemble};
-pub(crate) use restoring::examine::{ExamineBy, examine_by};
-pub use restoring::examine::{Examined, ExaminedV3, examine};
+pub(crate) use restoring::examine::{ExamineBy, examine};
+pub use restoring::examine::{Examined, ExaminedV3};
 pub(crate) use restoring::export::{export, export_files};
 pub(crate) use restoring::key_scan::scan_keys;
-pub use restoring::open::open;
 pub(crate) use restoring::open::open_path;
 pub use restoring::packed_set;
 pub(crate) use restoring::shrink::{Shrunk, fit_quota};
@@ -69,6 +64,5 @@ pub(crate) use restoring::unleased::without_leased_keys;
 pub(crate) use stores::branch_store::BranchStore;
 pub use taking::relay::relay_if_asked;
 pub use taking::request::{Progress, Request, Source, Tools, TrialListens, V2Part, V3Compare, V3Part};
-pub use taking::take::{Taken, take};
 pub use taking::v2_compare;
 pub(crate) use taking::v3_compare::LiveMember;

@@ -110,7 +110,8 @@ impl Repository {
     pub fn setup(&self, backup: &StoredBackup, identities: &Identities) -> Result<ClusterSetup, BackupError> {
         backup
             .manifest
-            .setup_files()
+            .setup
+            .as_ref()
             .map_or(Ok(ClusterSetup::new()), |files| files.read(&*self.folder(backup), identities))
     }
 
@@ -215,7 +216,7 @@ impl Repository {
     /// encrypted one.
     pub async fn verify(&self, backup: &StoredBackup, identities: &Identities) -> Result<(), BackupError> {
         self.verify_data(backup, identities).await?;
-        backup.manifest.setup_files().map_or(Ok(()), |files| files.contents(&*self.folder(backup)).map(drop))
+        backup.manifest.setup.as_ref().map_or(Ok(()), |files| files.contents(&*self.folder(backup)).map(drop))
     }
 
     async fn verify_data(&self, backup: &StoredBackup, identities: &Identities) -> Result<(), BackupError> {
@@ -345,18 +346,12 @@ impl Repository {
     }
 }
 
-/// Reads the files of a stored backup and verifies them against its manifest.
-pub async fn verify_stored(backup: &StoredBackup) -> Result<(), BackupError> {
-    let dir = backup.path.parent().unwrap_or(&backup.path);
-    Repository::in_dir(dir).verify(backup, &Identities::default()).await
-}
-
 async fn open_stored(kept: StoredBackup, progress: &(dyn Fn(Bytes) + Send + Sync)) -> Result<Opened, BackupError> {
     if kept.manifest.encryption.is_some() {
         return Err(BackupError::no_identity(&kept));
     }
     let whole = manifest::verify_plain(&kept, progress).await?;
-    if let Some(setup) = kept.manifest.setup_files() {
+    if let Some(setup) = kept.manifest.setup.as_ref() {
         setup.contents(&LocalFolder(kept.path.clone()))?;
     }
     let file = |name: &str, size, sha256| BackupFile { path: kept.path.join(name), size, sha256 };

@@ -14,21 +14,18 @@ use time::OffsetDateTime;
 use tokio::task::JoinHandle;
 
 use super::error::BackupError;
-use super::formats::manifest::{self, list};
-use super::repository::verify_stored;
+use super::formats::manifest::{self, StoredBackup, list};
 use super::restoring::open::open_path;
 use super::taking::request::{Request, Source, Tools, TrialListens, V2Part, V3Compare, V3Part};
-use super::taking::take::{Taken, take, take_hidden};
+use super::taking::take::take_hidden;
 use super::taking::v3_compare::LiveMember;
+use super::{Identities, Repository};
 use crate::etcd::snapshot::SnapshotFileError;
 use crate::etcd::testing::{RealMember, release};
 use crate::etcd::{Client, SnapshotDb};
 use crate::host::Host;
 use crate::spec::model::{Become, Connection, Verify};
 use crate::units::{ClusterId, ClusterName, MemberName, Version};
-
-/// An empty set of backups that runs still need.
-static NONE: std::collections::BTreeMap<String, String> = std::collections::BTreeMap::new();
 
 struct Fixture {
     member: RealMember,
@@ -42,6 +39,10 @@ struct Fixture {
     cluster: ClusterName,
     name: MemberName,
     cluster_id: ClusterId,
+}
+
+async fn verify_stored(backup: &StoredBackup) -> Result<(), BackupError> {
+    Repository::in_dir(backup.path.parent().unwrap()).verify(backup, &Identities::default()).await
 }
 
 fn version_of(dir: &Path) -> Version {
@@ -75,7 +76,11 @@ impl Fixture {
         }
     }
 
-    async fn take<'a>(&'a self, id: &'a str, change: impl FnOnce(&mut Request<'a>)) -> Result<Taken, BackupError> {
+    async fn take<'a>(
+        &'a self,
+        id: &'a str,
+        change: impl FnOnce(&mut Request<'a>),
+    ) -> Result<StoredBackup, BackupError> {
         self.take_with_follower(id, None, change).await
     }
 
@@ -84,13 +89,11 @@ impl Fixture {
         id: &'a str,
         follower: Option<LiveMember<'a>>,
         change: impl FnOnce(&mut Request<'a>),
-    ) -> Result<Taken, BackupError> {
+    ) -> Result<StoredBackup, BackupError> {
         let mut request = Request {
             cluster: &self.cluster,
             id,
             dir: &self.dir,
-            keep: 3,
-            needed: &NONE,
             before: None,
             verify: Verify::Restore,
             source: Source { name: &self.name, host: &self.host, client: &self.client, cluster_id: self.cluster_id },
@@ -107,10 +110,7 @@ impl Fixture {
             progress: &|_| {},
         };
         change(&mut request);
-        let taken = match follower {
-            Some(_) => Taken::new(take_hidden(&request, follower, Default::default()).await?.keep()?, Ok(Vec::new())),
-            None => take(&request).await?,
-        };
+        let taken = take_hidden(&request, follower, Default::default()).await?.keep()?;
         manifest::assert_matches_schema(&taken.path);
         Ok(taken)
     }
@@ -417,18 +417,8 @@ async fn hash_verification_needs_no_release_and_older_backups_are_pruned() {
     let mut fixture = Fixture::new(&live, &live, &[]).await;
     fixture.release_dir = "/nowhere".into();
     write(&fixture.client, Api::V3, "key", 1).await;
-    for (id, seconds) in [("b1", 0), ("b2", 5), ("b3", 10)] {
-        let taken = fixture
-            .take(id, |request| {
-                request.verify = Verify::Hash;
-                request.keep = 2;
-                request.now += time::Duration::seconds(seconds);
-            })
-            .await
-            .unwrap();
-        assert_eq!(taken.pruned, if id == "b3" { vec!["b1".to_owned()] } else { Vec::new() });
-        assert_eq!(taken.manifest.v3.unwrap().keys, None);
-    }
+    let taken = fixture.take("b3", |request| request.verify = Verify::Hash).await.unwrap();
+    assert_eq!(taken.manifest.v3.unwrap().keys, None);
     let again = fixture.take("b3", |request| request.verify = Verify::Hash).await.unwrap_err();
     assert!(matches!(again, BackupError::AlreadyThere { .. }), "{again}");
 }

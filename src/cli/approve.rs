@@ -178,7 +178,7 @@ pub fn confirm(question: &str, what: &str, command: &str, screen: &Screen) -> Re
 
 fn confirm_with(question: &str, what: &str, expected: &str, command: &str, screen: &Screen) -> Result<(), Failure> {
     let out = prompt_output(screen).unwrap_or(&screen.err);
-    out.write(&crate::view::question_text_for(question, what, expected, screen.style()));
+    out.write(&crate::view::question_text(question, what, expected, screen.style()));
     if !is_answered_in_time() {
         out.write("\n");
         return Err(Failure::ruled(

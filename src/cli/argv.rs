@@ -58,9 +58,7 @@ pub(super) fn normalize_bool_flags(argv: &[OsString], command: &clap::Command) -
 
 /// Finds the action of the named option in a command or its subcommands.
 fn action_of<'c>(name: &str, command: &'c clap::Command) -> Option<&'c clap::ArgAction> {
-    let is_named =
-        |arg: &&clap::Arg| arg.get_long() == Some(name) || arg.get_all_aliases().is_some_and(|all| all.contains(&name));
-    let own = command.get_arguments().find(is_named).map(clap::Arg::get_action);
+    let own = command.get_arguments().find(|arg| arg.get_long() == Some(name)).map(clap::Arg::get_action);
     own.or_else(|| command.get_subcommands().find_map(|inner| action_of(name, inner)))
 }
 

@@ -229,13 +229,9 @@ mod tests {
     fn the_help_has_own_options_first_and_omits_those_that_only_parse() {
         let help = |command: &str| parsed(&format!("quorate {command} -help")).err().unwrap().to_string();
         assert!(help("apply").find("--parallelism").unwrap() < help("apply").find("--chdir").unwrap());
-        for (command, option, rest) in [
-            ("apply", "--shard", "=0/2"),
-            ("fmt", "--input", "=false"),
-            ("state rm", "--cluster", "=a b"),
-            ("clean", "--all", ""),
-            ("import", "--identity", "=key host"),
-        ] {
+        for (command, option, rest) in
+            [("apply", "--shard", "=0/2"), ("fmt", "--input", "=false"), ("state rm", "--cluster", "=a b")]
+        {
             assert!(!help(command).contains(option), "{command} {option}");
             assert!(parsed(&format!("quorate {command} {option}{rest}")).is_ok(), "{command} {option}");
         }

@@ -10,7 +10,7 @@ use crate::session::{CommandRule, Session, SessionError};
 use crate::spec::Diagnostic;
 use crate::state::StateError;
 use crate::state::plan_file::PlanFileError;
-use crate::units::{Advised, Fix, Problem, TypedFixes, fix, quorate};
+use crate::units::{Fix, Problem, TypedFixes, fix, quorate};
 use crate::view::{
     Again, diagnostics_json, diagnostics_text, error_json, failure_text, refusals_json, refusals_text, stale_json,
     stale_plan_text,
@@ -32,19 +32,12 @@ pub enum Failure {
         differences: Vec<String>,
         /// The command that creates a new plan, in backticks.
         anew: String,
-        #[doc(hidden)]
         typed: TypedFixes,
     },
     /// The command line is invalid.
     Usage(String),
     /// Any other error, with its rule, message and hints.
-    Ruled {
-        rule: CommandRule,
-        message: String,
-        todo: Vec<String>,
-        #[doc(hidden)]
-        typed: TypedFixes,
-    },
+    Ruled { rule: CommandRule, message: String, todo: Vec<String>, typed: TypedFixes },
 }
 
 impl Failure {
@@ -80,10 +73,6 @@ impl Failure {
 
     pub(super) fn of_spec(found: Vec<Diagnostic>) -> Self {
         Self::Spec(reports(found))
-    }
-
-    pub fn advised(rule: CommandRule, advised: Advised) -> Self {
-        Self::of_problem(rule, advised.into())
     }
 
     /// Adds the current command's options to the suggested commands.
@@ -188,7 +177,7 @@ impl From<PlanFileError> for Failure {
             | PlanFileError::Damaged { .. }
             | PlanFileError::Edited { .. } => CommandRule::SavedPlanWhole,
         };
-        Self::hinted(rule, error.to_string(), error.typed_fix())
+        Self::hinted(rule, error.to_string(), error.fix())
     }
 }
 

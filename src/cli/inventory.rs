@@ -35,7 +35,7 @@ pub(super) struct SshOptions {
     #[arg(long, value_name = "FILE", conflicts_with = "local")]
     pub ssh_config: Option<PathBuf>,
     /// The SSH private key to use.
-    #[arg(long = "ssh-key", alias = "identity", value_name = "FILE", conflicts_with = "local")]
+    #[arg(long = "ssh-key", value_name = "FILE", conflicts_with = "local")]
     pub identity: Option<PathBuf>,
     /// Use SSH master connections that you have opened, for a login that needs a second factor.
     #[arg(long, conflicts_with = "local")]

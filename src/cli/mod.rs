@@ -12,7 +12,6 @@ mod candidates;
 mod check_spec;
 mod command;
 mod commands;
-mod compat;
 mod completion;
 mod context;
 mod definition;
@@ -46,15 +45,12 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use args::Parsed;
-pub use args::VariableInput;
 pub use argv::with_double_dashes;
-pub use command::Example;
 use command::{Invocation, Subcommands as _};
-pub use context::Context;
 pub use definition::{definition, examples_of};
-pub use exit::{Exit, MEANINGS, Meaning};
+pub use exit::{Exit, MEANINGS};
 pub use failure::Failure;
-pub use screen::{Format, Screen};
+pub use screen::Screen;
 
 use crate::session::CommandRule;
 

@@ -58,8 +58,7 @@ pub(super) fn finish(context: &Context, session: &Session, ran: &Ran, reporter: 
         tracing::warn!(%why, "could not write the report");
         context.screen.warn(|style| report_failed_text(why, style));
     };
-    reporter
-        .finish_with_report(&ran.ending, |summary| build_and_save(session, ran, summary, again).inspect_err(warn).ok());
+    reporter.finish(&ran.ending, |summary| build_and_save(session, ran, summary, again).inspect_err(warn).ok());
 }
 
 /// Records the command at the start of a run, for later reports.
@@ -81,7 +80,30 @@ pub(super) fn resume_command(context: &Context, records: &Records, id: &str) -> 
 }
 
 fn recorded_command(state: &State, run: &str) -> Option<Again> {
-    serde_json::from_slice(&state.command(run)?).ok()
+    let stored: Again = serde_json::from_slice(&state.command(run)?).ok()?;
+    Some(Again { words: stored.words.into_iter().map(with_current_spelling).collect(), ..stored })
+}
+
+/// Earlier releases have stored `-age-key` under its former name.
+fn with_current_spelling(word: String) -> String {
+    match word.strip_prefix("-identity=") {
+        Some(file) => format!("-age-key={file}"),
+        None => word,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stored_command_is_suggested_with_the_current_options() {
+        let dir = tempfile::tempdir().unwrap();
+        let state = State::at(dir.path());
+        let run = state.begin_run(&crate::view::testing::fixtures::paused_upgrade()).unwrap().id;
+        state.keep_command(&run, br#"{"words":["quorate","restore","-identity=key.txt","b1"],"untold":[]}"#).unwrap();
+        assert_eq!(recorded_command(&state, &run).unwrap().command(), "quorate restore -age-key=key.txt b1");
+    }
 }
 
 /// Records unexpected log lines for `runs show` and the report. Both also work without them.

@@ -9,8 +9,8 @@ use crate::session::rehearse::Rehearsal;
 use crate::units::ClusterName;
 use crate::view::rehearsal::with_verdict;
 use crate::view::{
-    Clock, Color, Output, ProgressFormat, Reporter, Style, Terminal, TerminalKind, json_line, plan_text,
-    rehearsed_plan_json, verbose_plan_text, with_spec_warnings,
+    Clock, Color, Output, ProgressFormat, Reporter, Style, Terminal, TerminalKind, json_line, plan_json, plan_text,
+    verbose_plan_text, with_spec_warnings,
 };
 
 /// The environment variable that holds a level or `tracing` directives, such as `debug` or `quorate::host=trace`.
@@ -102,7 +102,7 @@ impl Screen {
     /// `latest` is the latest rehearsal of the plan's change, which may be newer than a saved plan.
     pub(super) fn render_plan(&self, plan: &Plan, latest: Option<&Rehearsal>) -> String {
         match self.format {
-            Format::Json => self.json(rehearsed_plan_json(plan, latest)),
+            Format::Json => self.json(plan_json(plan, latest)),
             Format::Human if self.verbose => verbose_plan_text(&with_verdict(plan, latest), self.style()),
             Format::Human => plan_text(&with_verdict(plan, latest), self.style()),
         }

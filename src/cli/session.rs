@@ -3,12 +3,9 @@
 use std::path::Path;
 use std::sync::PoisonError;
 
-pub use super::again::sensitive;
-pub use super::compat::*;
 use super::context::Context;
 pub use super::failure::failure_of;
 use super::failure::{Failure, diagnostics, reports, session_failure};
-pub use super::signals::Signals;
 use super::specs;
 pub use super::wait_notice::with_wait_notice;
 use crate::drift::Drift;
@@ -19,7 +16,7 @@ use crate::plan::model::Plan;
 use crate::session::fleet::Fleet;
 use crate::session::lock_wait::LockWait;
 use crate::session::{CommandRule, Records, Session, SessionError, SpecCheck};
-pub use crate::session::{Events, Live, Planned, Ran, RollbackPlanned};
+pub use crate::session::{Events, Planned};
 use crate::spec::{Diagnostic, Inputs};
 use crate::state::StateError;
 use crate::units::{MemberName, fix, quorate};
@@ -207,11 +204,6 @@ pub(super) fn open_spec_of(context: &Context, plan: &Plan) -> Result<Session, Fa
     let mut session = open(&context)?;
     session.add_unlisted_members_of(plan);
     Ok(session)
-}
-
-/// Observes the cluster again. Refuses a stale plan, and lists the differences.
-pub async fn open_saved(session: &Session, plan: &Plan, events: Events<'_>) -> Result<Live, Failure> {
-    session.reopen(plan, events).await.map_err(|error| saved_plan_failure(error, session, plan))
 }
 
 /// Like [`open_saved`], and returns the plan to execute, which is a new one under `-check-spec`.

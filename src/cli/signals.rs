@@ -95,11 +95,6 @@ impl Signals {
         }
     }
 
-    /// Marks the run as finished, so that a later signal prints nothing about it.
-    pub fn end_run(&self) {
-        self.exit_summary().clear();
-    }
-
     /// Like [`Self::end_run`], while other clusters may still have runs.
     pub(super) fn end_run_of(&self, cluster: &ClusterName) {
         self.exit_summary().remove(cluster);

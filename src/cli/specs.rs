@@ -11,7 +11,7 @@ use super::var_flag;
 use crate::diff::obsolete::is_obsolete;
 use crate::drift::Check;
 use crate::knowledge::{Knowledge, option_types};
-use crate::plan::{InvalidSetting, slips_of_settings};
+use crate::plan::InvalidSetting;
 use crate::session::CommandRule;
 use crate::spec::{self, Diagnostic, Diagnostics, Inputs, Names, OptionName, Takes, UnfitSetting, VarArgument};
 use crate::units::{Minor, Version, has_extension};
@@ -36,7 +36,7 @@ fn invalid_settings(settings: &BTreeMap<String, String>, version: &Version) -> V
         return Vec::new();
     }
     let Some(known) = KNOWLEDGE.as_ref() else { return Vec::new() };
-    let slips = slips_of_settings(settings, version, known).into_iter();
+    let slips = crate::plan::invalid_settings(settings, version, known).into_iter();
     // An option that no known version has may belong to a custom build. The planner checks whether the members have it.
     let slips = slips.filter(|slip| known.flag(&slip.option).is_some());
     let as_unfit = |InvalidSetting { option, must, fix, .. }: InvalidSetting| {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{ClockOffset, DoctorInput, DoctorReport, Keys, examine};
 use crate::drift::NewestBackup;
-use crate::drift::status::from_inventory;
+use crate::drift::tests::status_at;
 use crate::facts::inventory::{HashKv, KeyUsage, Usage};
 use crate::health::catalogue::{DoctorCheck, DoctorSeverity};
 use crate::health::causes::tests::NOW;
@@ -57,7 +57,7 @@ impl Case {
             newest_backup: Ok(Some(NewestBackup { id: "b".to_owned(), taken_at: self.backup_at.to_owned() })),
             now: NOW,
         };
-        let status = from_inventory(input.cluster, input.after, &KNOWLEDGE, NOW);
+        let status = status_at(input.cluster, input.after, &KNOWLEDGE, NOW);
         examine(&input, status, Ok(Keys { source: "member m1".to_owned(), usage: self.keys.clone() }))
     }
 

@@ -112,8 +112,6 @@ pub fn heard(before: &Notified, check_result: Result<&Drift, &str>) -> Notified 
     }
 }
 
-crate::units::renamed!(self: NotificationState as Told, Notified as Heard);
-
 #[cfg(test)]
 mod tests {
     use super::*;

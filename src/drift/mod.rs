@@ -10,7 +10,6 @@ mod auth;
 mod baseline;
 pub mod change;
 mod cluster;
-mod compat;
 mod fixes;
 mod host;
 mod judge;
@@ -31,7 +30,6 @@ use std::collections::BTreeSet;
 
 pub use baseline::Baseline;
 pub(crate) use cluster::compares_hashes;
-pub use compat::*;
 use judge::Judge;
 use restart::RestartBlockers;
 use serde::{Deserialize, Serialize};
@@ -43,7 +41,7 @@ use crate::erased::Order as _;
 use crate::facts::inventory::Inventory;
 pub use crate::facts::log_damage::LogDamage;
 use crate::facts::survey::Survey;
-pub use crate::health::catalogue::{Check, DRIFT_RULES as RULES, Severity};
+pub use crate::health::catalogue::{Check, Severity};
 use crate::health::causes::{self, Cause, RunHistory};
 use crate::health::exposure::Exposure;
 use crate::health::{NotMade, one};
@@ -208,7 +206,6 @@ pub struct Finding {
     pub declared: String,
     pub found: String,
     pub todo: String,
-    #[doc(hidden)]
     #[serde(skip)]
     pub typed: TypedFixes,
 }
@@ -291,11 +288,6 @@ impl Drift {
     }
 }
 
-/// Compares the observed cluster with the spec and checks its health.
-pub fn find(input: &Input<'_>) -> Drift {
-    find_with(input, &Extras::default())
-}
-
 /// Plans the suggested commands, which takes more of the state than a check does.
 pub(crate) type ReviseAdvice<'a> = &'a dyn Fn(&mut [Cause]);
 
@@ -311,7 +303,8 @@ pub(crate) struct Extras<'a> {
     pub restore: Option<Result<RestoreOutlook, NotMade>>,
 }
 
-pub(crate) fn find_with(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
+/// Compares the observed cluster with the spec and checks its health.
+pub(crate) fn find(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
     let certificates = extras.certificates;
     let diff = Diff::between(&crate::diff::DiffInput {
         cluster: input.cluster,

@@ -22,7 +22,6 @@ use crate::units::{
 /// The current status of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-#[allow(private_interfaces, reason = "a private field would stop other crates from using `..other`")]
 pub struct Status {
     pub cluster: ClusterName,
     pub declared: Version,
@@ -32,18 +31,15 @@ pub struct Status {
     pub under_way: Option<String>,
     /// The pauses of unattended work, and the reservation of a stop.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[doc(hidden)]
     pub holds: Vec<Hold>,
     /// `None` if no member responds, or if the members serve different clusters and it is unclear which is the declared
     /// one.
     pub cluster_id: Option<ClusterId>,
     /// The declared cluster's identity, which `identity` in the spec pins. Absent if it has never been observed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub identity: Option<ClusterIdentity>,
     /// Set if `restore -as-copy` has built the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub copy_of: Option<CopySource>,
     /// The cluster version that all members of that cluster report, or `None` if they disagree. The same applies to the
     /// fields below.
@@ -158,12 +154,6 @@ impl Status {
     }
 }
 
-/// Builds the status from one observation.
-pub fn from_inventory(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge, now: OffsetDateTime) -> Status {
-    let policy = DriftPolicy { compare_small: Toggle::Off, ..DriftPolicy::default() };
-    with_baseline(cluster, &policy, inventory, knowledge, None, &drift::Extras::default(), now)
-}
-
 /// The baseline tells where the members were before. `policy` says whether hashes are expected, and which checks may be
 /// unknown.
 pub(crate) fn with_baseline(
@@ -192,7 +182,7 @@ pub(crate) fn with_baseline(
         as_left,
     };
     let input = drift::Input { cluster, policy: &policy, inventory, knowledge, releases: &[], memory: &memory, now };
-    let Drift { findings: mut wrong, causes, checks, .. } = drift::find_with(&input, extras);
+    let Drift { findings: mut wrong, causes, checks, .. } = drift::find(&input, extras);
     // The health of an undeclared member is unknown, so a cluster with one cannot be called healthy.
     let affects_health = |check: Check| check.nature() == Nature::Unhealthy || check == Check::MemberDeclared;
     wrong.retain(|finding| affects_health(finding.check));
@@ -368,5 +358,3 @@ fn alarms(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Vec<String> {
     kinds.dedup();
     kinds
 }
-
-crate::units::renamed!(self: from_inventory as of);

@@ -10,13 +10,14 @@ use time::format_description::well_known::Rfc3339;
 
 use crate::drift::status::{self, Role, Status};
 use crate::drift::{
-    Baseline, Check, Drift, Finding, Input, LastRun, Memory, NewestBackup, Outcome, RunOutcome, Severity, find,
+    Baseline, Check, Drift, Extras, Finding, Input, LastRun, Memory, NewestBackup, Outcome, RunOutcome, Severity, find,
 };
-use crate::facts::inventory::{FailureKind, NextStart, Observed};
+use crate::facts::inventory::{FailureKind, IllHealth, Inventory, NextStart, Observed};
 use crate::facts::survey::Survey;
+use crate::knowledge::Knowledge;
 use crate::plan::model::Replacement;
 use crate::plan::tests::builders::*;
-use crate::spec::model::{DriftPolicy, Toggle};
+use crate::spec::model::{Cluster, DriftPolicy, Toggle};
 use crate::units::{Bytes, ClusterId, RaftIndex, Sha256};
 use crate::view::testing::fixtures::whole_rollback;
 use crate::view::whole_second;
@@ -61,15 +62,18 @@ impl DriftScenario {
     }
 
     pub(crate) fn drift(&self) -> Drift {
-        find(&Input {
-            cluster: &self.situation.cluster,
-            policy: &self.policy,
-            inventory: &self.situation.inventory,
-            knowledge: &KNOWLEDGE,
-            releases: &self.situation.releases,
-            memory: &self.memory,
-            now: now(),
-        })
+        find(
+            &Input {
+                cluster: &self.situation.cluster,
+                policy: &self.policy,
+                inventory: &self.situation.inventory,
+                knowledge: &KNOWLEDGE,
+                releases: &self.situation.releases,
+                memory: &self.memory,
+                now: now(),
+            },
+            &Extras::default(),
+        )
     }
 
     /// Asserts that exactly these checks have findings, and returns the findings.
@@ -106,7 +110,18 @@ fn assert_findings(situation: Situation, checks: &[Check]) -> Finding {
 }
 
 pub(super) fn status_of(situation: &Situation) -> Status {
-    status::from_inventory(&situation.cluster, &situation.inventory, &KNOWLEDGE, now())
+    status_at(&situation.cluster, &situation.inventory, &KNOWLEDGE, now())
+}
+
+/// The status of a cluster that has no history.
+pub fn status_at(
+    cluster: &Cluster,
+    inventory: &Inventory,
+    knowledge: &Knowledge,
+    now: OffsetDateTime,
+) -> status::Status {
+    let policy = DriftPolicy { compare_small: crate::spec::model::Toggle::Off, ..DriftPolicy::default() };
+    status::with_baseline(cluster, &policy, inventory, knowledge, None, &Extras::default(), now)
 }
 
 #[test]
@@ -365,7 +380,8 @@ fn unhealthy_members_are_reported() {
     assert_findings(absent, &[Check::MemberFound]);
     let empty = healthy("3.5.37").down("m1").facts("m1", |facts| facts.data_dir.has_member = false);
     assert_findings(empty, &[Check::MemberHasData, Check::MemberRunning]);
-    let unhealthy = healthy("3.5.37").etcd("m1", |etcd| etcd.unhealthy = Some("{\"health\":\"false\"}".to_owned()));
+    let unhealthy = healthy("3.5.37")
+        .etcd("m1", |etcd| etcd.unhealthy = Some(IllHealth::Reported("{\"health\":\"false\"}".to_owned())));
     assert_findings(unhealthy, &[Check::MembersHealthy]);
     let silent = |kind: FailureKind| {
         let mut situation = healthy("3.5.37");

@@ -27,7 +27,6 @@ pub struct Trouble {
     pub seen: String,
     /// The hints, one sentence each.
     pub todo: Vec<String>,
-    #[doc(hidden)]
     #[serde(skip)]
     pub typed: TypedFixes,
 }

@@ -176,7 +176,7 @@ mod tests {
 
     fn denied_to(user: Option<&str>, certificate: Option<&str>, message: &str) -> String {
         let denial = Denial::from_message(message).unwrap();
-        v3_error(&endpoint(user, certificate), "Range", denial, message).advised().pack()
+        v3_error(&endpoint(user, certificate), "Range", denial, message).with_fixes()
     }
 
     #[test]

@@ -5,7 +5,7 @@ use super::client::Client;
 use super::error::EtcdError;
 use super::pages::Pages;
 use super::v3::{FIRST_KEY, NO_END};
-use super::{Consistency, KeyDigest, pb};
+use super::{KeyDigest, pb};
 use crate::units::{Hasher, Revision};
 
 const CALL: &str = "Range (digest)";
@@ -48,11 +48,6 @@ impl Client {
         let response = self.range(CALL, request, self.inner.endpoint.deadline).await;
         let response = response.map_err(|error| error.for_revision(revision))?;
         u64::try_from(response.count).map_err(|_| self.unexpected(CALL, "a count", response.count.to_string()))
-    }
-
-    /// Whether there is at least one key now.
-    pub async fn has_keys(&self) -> Result<bool, EtcdError> {
-        self.count_keys(Consistency::Serializable).await.map(|count| count > 0)
     }
 }
 
@@ -97,6 +92,5 @@ mod tests {
     fn boundary_between_key_and_value_affects_the_digest() {
         assert_ne!(digest(&[("a", "bc")]), digest(&[("ab", "c")]));
         assert_ne!(digest(&[("a", "b"), ("c", "d")]), digest(&[("a", "b")]));
-        assert_eq!(digest(&[]), digest(&[]));
     }
 }

@@ -6,9 +6,6 @@ use std::time::Duration;
 use crate::units::host_text::hide_secrets;
 use crate::units::{Bytes, Fix, Hinted, Revision, fix, quorate};
 
-/// The message for a port that accepts connections but fails the TLS handshake.
-pub const NO_TLS: &str = "no TLS connection";
-
 /// The maximum number of characters of external text that an error shows.
 const MAX_CHARS: usize = 160;
 
@@ -21,7 +18,7 @@ pub const NOT_FOR_LEARNERS: &str = "not supported for learner";
 pub enum EtcdError {
     #[error("{endpoint}: cannot connect: {reason}")]
     Dial { endpoint: String, reason: String },
-    #[error("{endpoint}: {NO_TLS}: {problem}")]
+    #[error("{endpoint}: no TLS connection: {problem}")]
     Tls { endpoint: String, problem: String, fix: String },
     #[error("{endpoint}: {request}: no complete response within {deadline:?}")]
     Deadline { endpoint: String, request: String, deadline: Duration },

@@ -68,7 +68,7 @@ pub fn v2_tree(body: &[u8]) -> Option<V2Tree> {
         Ok(nodes) => {
             assert!(nodes.windows(2).all(|pair| pair[0].path < pair[1].path));
             let tree = V2Tree { index: 10, nodes };
-            assert_eq!(tree.digest().keys + tree.directories(), tree.nodes.len() as u64);
+            assert_eq!(tree.digest().keys, tree.keys());
             Some(tree)
         }
         Err(why) => {

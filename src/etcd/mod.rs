@@ -14,7 +14,6 @@ mod bolt_writer;
 mod bump;
 mod client;
 mod compare;
-mod compat;
 mod denied;
 mod digest;
 mod error;
@@ -56,9 +55,13 @@ pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
 
+#[cfg(test)]
+pub use error::Denial;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
+#[cfg(any(test, feature = "sim"))]
+pub use v2tree::V2Node;
 
 pub(crate) use accounts::{Accounts, AuthRequest};
 pub(crate) use admin::EtcdAdmin;
@@ -67,7 +70,7 @@ pub(crate) use bolt::{BoltError, Direction};
 pub use client::Client;
 pub(crate) use compare::{Comparison, KeyMismatch, PageMismatch, compare_copy, compare_members};
 pub(crate) use error::quote_untrusted;
-pub use error::{Denial, EtcdError, NO_TLS, NOT_FOR_LEARNERS};
+pub use error::{EtcdError, NOT_FOR_LEARNERS};
 pub(crate) use handshake::{Handshake, handshake};
 pub(crate) use history::History;
 #[cfg(test)]
@@ -80,7 +83,7 @@ pub(crate) use metrics::Metrics;
 pub(crate) use pb::KeyValue as Record;
 pub(crate) use snapshot_db::{KeyScan, SnapshotDb};
 pub use types::{Alarm, HashKv, ListedMember};
-pub use v2tree::{V2Key, V2Node, V2Tree};
+pub use v2tree::{V2Key, V2Tree};
 pub(crate) use watch::{KeyChange, MAX_REVISION_SIZE, MAX_WATCHED_BACKLOG, Transaction, Watch, WatchEnd, Watched};
 
 use crate::units::{Bytes, ClusterId, MemberId, RaftIndex, RaftTerm, Revision, Sha256};

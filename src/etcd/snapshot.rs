@@ -28,7 +28,7 @@ const MIN_SIZE: u64 = 2 * 1024;
 pub(super) const CALL: &str = "Snapshot";
 
 /// The size and digest of a snapshot.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SnapshotFacts {
     /// The size, including the trailing digest.
     pub size: Bytes,

@@ -15,7 +15,7 @@ pub struct ListedMember {
     pub is_learner: bool,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Alarm {
     pub member: MemberId,
     /// The kind of alarm: `NOSPACE` or `CORRUPT`.

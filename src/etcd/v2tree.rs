@@ -47,10 +47,6 @@ impl V2Tree {
         self.nodes.iter().filter(|key| key.node != V2Node::Directory).count() as u64
     }
 
-    pub fn directories(&self) -> u64 {
-        self.nodes.len() as u64 - self.keys()
-    }
-
     /// Returns the paths of the empty directories.
     pub fn empty_directories(&self) -> impl Iterator<Item = &str> {
         let parent = |node: &'_ V2Key| node.path.rsplit_once('/').map(|(parent, _)| parent.to_owned());
@@ -271,7 +267,7 @@ mod tests {
         let paths: Vec<_> = nodes.iter().map(|key| (&*key.path, key.modified, key.expires)).collect();
         assert_eq!(paths, [("/a", 5, false), ("/a/x", 7, true), ("/b", 9, false)]);
         let tree = V2Tree { index: 9, nodes };
-        assert_eq!((tree.keys(), tree.directories()), (2, 1));
+        assert_eq!((tree.keys(), tree.nodes.len()), (2, 3));
     }
 
     #[test]

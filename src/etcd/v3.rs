@@ -204,6 +204,7 @@ impl Client {
     }
 
     /// Compacts the history up to `revision`.
+    #[cfg(test)]
     pub async fn compact(&self, revision: Revision) -> Result<(), EtcdError> {
         self.compact_within(revision, self.inner.endpoint.deadline).await
     }

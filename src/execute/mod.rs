@@ -5,19 +5,17 @@
 //! Journal entries are its only input, so starting and resuming are the same. A thin driver performs each directive: it
 //! journals the intent, acts, evaluates gates on fresh observations, journals the outcome, and reports to the view.
 
-mod compat;
 pub(crate) mod driver;
 pub(crate) mod effects;
 pub mod engine;
 pub mod gates;
 pub(crate) mod interfaces;
-mod live;
+pub(crate) mod live;
 #[cfg(test)]
 mod tests;
 
 pub use driver::StopSignal;
-pub use effects::{NONE_CAME_UP, member};
-pub use gates::wait;
+pub use effects::member;
 pub use interfaces::error::ExecuteError;
 pub use interfaces::event;
 pub(crate) use live::prepare_stop::prepare_stop;
@@ -25,11 +23,3 @@ pub(crate) use live::setup::record_setup;
 pub(crate) use live::signing::sign;
 pub(crate) use live::veto::ask_hooks;
 pub use live::{Controller, execute, locks, world};
-
-pub use crate::journal;
-
-/// The record of availability, and the probe that fills it on a real cluster.
-pub mod availability {
-    pub use super::interfaces::availability::*;
-    pub use super::live::probe;
-}

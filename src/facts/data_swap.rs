@@ -52,11 +52,6 @@ pub struct Replacement {
 }
 
 impl Replacement {
-    /// Returns the command that finishes the replacement.
-    pub fn command(&self) -> String {
-        self.invocation().line
-    }
-
     pub(crate) fn invocation(&self) -> Invocation {
         match self.kind {
             ReplacementKind::Rollback => quorate!("rollback"),

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 pub use container::{CaKeyState, ContainerFacts, Engine, Mount, PodFacts};
 pub(crate) use data_dir::Damage;
 pub use data_dir::{DataDirFacts, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, V2Entries, V2Left};
-pub use etcd::{EtcdFacts, ListedMembers};
+pub use etcd::{EtcdFacts, IllHealth, ListedMembers};
 pub(crate) use failure::Unobserved;
 pub use failure::{Failure, FailureKind};
 pub use host::{Device, Elsewhere, EtcdProcess, FreeSpace, HostFacts, ManagedProcess, UnitFacts};
@@ -26,10 +26,8 @@ pub use member::{
     BinaryFacts, CertificateFacts, DeniedFile, MemberFacts, NextStart, OptionFact, OptionSource, OwningPackage,
     PackageManager, Permission, RestartFacts,
 };
-use serde::{Deserialize, Serialize};
 pub(crate) use vitals::{Dial, DialOutcome, Limit, PeerIdentity, RecentLog, Vitals};
 
-use crate::etcd::NO_TLS;
 pub use crate::etcd::{Alarm, HashKv, ListedMember};
 pub(crate) use crate::etcd::{KeyUsage, Metrics, Usage};
 use crate::facts::identity::{HostMarker, Identification, IdentityRecord, RebuildAttempt};
@@ -37,32 +35,14 @@ use crate::spec::capabilities::MemberAccess;
 use crate::units::{Bytes, ClusterName, MemberName};
 
 /// A value that was observed, or a human-readable reason why it is unknown.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Observed<T> {
     Known(T),
     Unknown { why: String },
 }
 
-/// The prefix of the reason if the member was not queried at all.
-pub const NOT_ASKED: &str = "etcd was not queried: ";
-
-/// The prefix of the reason if the member denied access. The member's response and a hint follow.
-pub const NOT_LET_IN: &str = "access denied: ";
-
-/// Part of the reason why a member was not queried, if a required file was not found.
-pub const NOT_THERE: &str = "does not exist or is not a file";
-
 /// Why the host of an external member is unknown, and why a check that needs it is not made.
 pub(crate) const NO_HOST_ACCESS: &str = "runtime \"external\" has no access to its host";
-
-/// Whether the reason means that the member was queried and did not respond. Otherwise it could not be queried or
-/// denied access, and it may still be serving other clients.
-#[doc(hidden)]
-#[deprecated(note = "use `MemberView::failure`")]
-pub fn kept_silent(why: &str) -> bool {
-    !why.starts_with(NOT_ASKED) && !why.starts_with(NOT_LET_IN) && !why.contains(NO_TLS)
-}
 
 impl<T> Observed<T> {
     pub fn known(&self) -> Option<&T> {
@@ -81,7 +61,7 @@ impl<T> Observed<T> {
 }
 
 /// One observation of a declared cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Inventory {
     pub cluster: ClusterName,
     /// The time of the observation, as RFC 3339 in UTC. For display only: no decision depends on it.
@@ -89,28 +69,20 @@ pub struct Inventory {
     /// One entry for each declared member, in the order of the spec.
     pub members: Vec<MemberView>,
     /// Directories on the controller. Empty if they were not checked.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub places_here: Vec<PlaceHere>,
     /// What is known of the members' addresses, from their hosts and from earlier observations.
-    #[serde(skip)]
     pub(crate) addresses: std::collections::BTreeMap<MemberName, Addresses>,
     /// `None` unless the users and roles were looked up.
-    #[serde(skip)]
     pub(crate) auth: Option<Observed<super::auth::AuthFacts>>,
     /// `None` unless it was looked up. The inner `None` stands for external etcd.
-    #[serde(skip)]
     pub(crate) kubeadm: Option<Observed<Option<super::kubeadm::LocalEtcd>>>,
     /// `None` if no leader responds.
-    #[serde(skip)]
     pub(crate) progress: Option<Observed<super::raft::RaftProgress>>,
     /// The members that are declared absent and still run. Only looked up if no other member has data.
-    #[serde(skip)]
     pub(crate) running_absent: Vec<MemberName>,
     /// The members that the member list has at another address, and whose data is not at the declared one.
-    #[serde(skip)]
     pub(crate) listed_elsewhere: BTreeSet<MemberName>,
     /// `None` unless the observation was compared with the records.
-    #[serde(skip)]
     pub(crate) identity: Option<Box<Identification>>,
 }
 
@@ -135,7 +107,7 @@ pub(crate) enum HostAddresses {
 }
 
 /// A directory on the controller, and its free space.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlaceHere {
     pub holds: Holds,
     pub path: String,
@@ -144,8 +116,7 @@ pub struct PlaceHere {
 }
 
 /// What a directory on the controller is used for.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Holds {
     Backups,
     /// Test restores that verify a backup.
@@ -189,7 +160,7 @@ impl Inventory {
 }
 
 /// The observed state of a declared member and its host.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberView {
     pub name: MemberName,
     /// The host's name in messages: `root@10.0.0.1`, `local`.
@@ -197,20 +168,16 @@ pub struct MemberView {
     pub host: Observed<HostFacts>,
     /// What etcd itself reports. `Unknown` if it is not running or does not respond.
     pub etcd: Observed<EtcdFacts>,
-    /// Why `etcd` is unknown, if it is. Not stored.
-    #[serde(skip)]
+    /// Why `etcd` is unknown, if it is.
     pub failure: Failure,
-    /// The member was observed through etcd's API alone. Not stored.
-    #[serde(skip)]
+    /// The member was observed through etcd's API alone.
     pub is_external: bool,
-    /// Set for a member of a StatefulSet, if Kubernetes has answered. Not stored.
-    #[serde(skip)]
-    #[doc(hidden)]
+    /// Set for a member of a StatefulSet, if Kubernetes has answered.
     pub pod: Option<Box<super::pod::MemberPod>>,
 }
 
 impl MemberView {
-    /// Returns how the observation has reached the member. The exported fields only hold this fact.
+    /// Returns how the observation has reached the member.
     pub(crate) fn access(&self) -> MemberAccess {
         match (self.is_external, &self.pod) {
             (true, _) => MemberAccess::EtcdApi,
@@ -267,5 +234,3 @@ impl MemberView {
         self.failure = failure;
     }
 }
-
-crate::units::renamed!(self: FreeSpace as Room, Observed as Seen);

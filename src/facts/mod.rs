@@ -2,7 +2,6 @@
 
 pub(crate) mod auth;
 pub(crate) mod boot;
-mod compat;
 pub(crate) mod data_move;
 pub(crate) mod data_swap;
 pub(crate) mod holds;

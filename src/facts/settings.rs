@@ -272,8 +272,6 @@ pub fn parse_marker(bytes: &[u8]) -> Option<KeptSettings> {
     (marker.format == KEPT_SETTINGS_FORMAT && is_valid(&marker.edit)).then_some(marker)
 }
 
-crate::units::renamed!(self: MAX_FILES as MOST_FILES, MAX_LINES as MOST_LINES, parse_marker as read_note);
-
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

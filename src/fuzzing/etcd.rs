@@ -72,6 +72,6 @@ pub fn snapshot(bytes: &[u8]) {
             std::fs::write(&path, &file).expect("a file can be written");
             assert!(verify(None).is_err());
         }
-        Err(error) => assert_displayable(&error_text(&error.to_string(), &[], Style::plain(80))),
+        Err(error) => assert_displayable(&error_text(&error.to_string(), &[], None, Style::plain(80))),
     }
 }

@@ -28,7 +28,7 @@ pub fn plan_file(bytes: &[u8]) {
     std::fs::write(&path, bytes).expect("a file can be written");
     match load(&path) {
         Ok(plan) => check_plan(&plan, &path),
-        Err(error) => assert_displayable(&error_text(&error.to_string(), &[error.fix().to_owned()], STYLE)),
+        Err(error) => assert_displayable(&error_text(&error.to_string(), &[error.fix()], None, STYLE)),
     }
     // A fuzzer cannot guess the digest.
     let Ok(mut file) = serde_json::from_slice::<serde_json::Value>(bytes) else { return };
@@ -39,7 +39,7 @@ pub fn plan_file(bytes: &[u8]) {
     std::fs::write(&path, whole.to_string()).expect("a file can be written");
     match load(&path) {
         Ok(plan) => check_plan(&plan, &path),
-        Err(error) => assert_displayable(&error_text(&error.to_string(), &[], STYLE)),
+        Err(error) => assert_displayable(&error_text(&error.to_string(), &[], None, STYLE)),
     }
 }
 
@@ -56,7 +56,7 @@ fn check_plan(plan: &Plan, path: &Path) {
         assert_displayable(&crate::view::verbose_plan_text(plan, Style::plain(width)));
     }
     assert_displayable(&saved_text(plan, Some(path), &AGAIN, STYLE));
-    assert_safe_json(&plan_json(plan));
+    assert_safe_json(&plan_json(plan, None));
     assert_eq!(crate::plan::base::basis::differences(&plan.basis, &plan.basis), Vec::<String>::new());
     walk(plan);
 }
@@ -118,7 +118,7 @@ pub fn journal(bytes: &[u8]) {
 
 /// Renders the run as `runs` and `runs show` do.
 fn read_run(state: &State) -> Result<usize, ()> {
-    let check_error = |error: StateError| assert_displayable(&error_text(&error.to_string(), &[], STYLE));
+    let check_error = |error: StateError| assert_displayable(&error_text(&error.to_string(), &[], None, STYLE));
     let run = state.run(RUN).map_err(check_error)?;
     let plan = view::testing::fixtures::upgrade();
     let lines = &run.journal.lines;
@@ -167,7 +167,7 @@ fn holder(bytes: &[u8]) {
             assert_eq!(Holder::read(&stale.line()).as_ref(), Some(stale), "a record round-trips");
         }
         assert_displayable(&stale_lock_text(stale, STYLE));
-        assert_displayable(&error_text(&stale.to_string(), &[], STYLE));
+        assert_displayable(&error_text(&stale.to_string(), &[], None, STYLE));
         let _ = (stale.is_running(), stale.is_of_machine("ops1"));
         assert!(state.clear_lock(stale).expect("a stale record can be cleared"));
     }

@@ -10,7 +10,7 @@ use crate::facts::inventory::{EtcdFacts, HostFacts, Inventory, MemberView, Obser
 use crate::observe::fuzzing as doors;
 use crate::plan::model::Plan;
 use crate::plan::testing::{KNOWLEDGE, cluster, listed, member_id, pin, version};
-use crate::plan::{Creation, Input, plan};
+use crate::plan::{Creation, Input};
 use crate::runtime::Templates;
 use crate::spec::model::{Cluster, Process, Runtime};
 use crate::units::{Bytes, ClusterId, RaftIndex, RaftTerm, Revision, Version};
@@ -74,23 +74,8 @@ fn encoded(content: &[u8]) -> Vec<u8> {
     out
 }
 
-/// Checks that the facts can be stored, and that they lead to a plan or to refusals that display safely.
+/// Checks that the facts lead to a plan or to refusals that display safely.
 fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Option<Plan> {
-    let stored = serde_json::to_string(&facts).expect("facts serialize");
-    // Some fields are transient, and are not stored.
-    let mut kept = HostFacts { ended: None, crash: None, held_by: None, vitals: Default::default(), ..facts.clone() };
-    if let Some(member) = &mut kept.member {
-        member.files.clear();
-        member.data_dir.snapshot_members = None;
-        member.restart = Default::default();
-        member.environment_unread = false;
-        member.binary.unseen = false;
-        member.started_by_other = false;
-    }
-    if let Some(data) = &mut kept.data_without_member {
-        data.snapshot_members = None;
-    }
-    assert_eq!(serde_json::from_str::<HostFacts>(&stored).expect("a plan deserializes"), kept);
     let hosts = std::iter::once(facts).chain(others).enumerate();
     let inventory = Inventory {
         places_here: Vec::new(),
@@ -129,7 +114,7 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
         cut_off: false,
         until: None,
     };
-    match plan(&input) {
+    match crate::plan::testing::plan_apply(&input) {
         Ok(plan) => {
             assert_displayable(&plan_text(&plan, Style::plain(80)));
             assert_displayable(&crate::view::verbose_plan_text(&plan, Style::plain(80)));

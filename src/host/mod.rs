@@ -11,7 +11,6 @@
 //! and its caller decides what to do.
 
 mod command;
-mod compat;
 mod compression;
 mod connect_errors;
 mod control_dir;
@@ -43,12 +42,14 @@ mod tests;
 mod transfer;
 mod user_master;
 
+#[cfg(test)]
+pub use command::STDERR_LIMIT;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-pub use command::{Command, OUTPUT_LIMIT, Output, Privilege, STDERR_LIMIT, Script};
+pub use command::{Command, OUTPUT_LIMIT, Output, Privilege, Script};
 pub use error::HostError;
 pub(crate) use fence::Fence;
 pub(crate) use forward::is_loopback;

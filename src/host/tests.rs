@@ -351,7 +351,7 @@ async fn paths_that_ssh_would_expand_are_used_as_they_are() {
         assert_eq!(&banner, b"SSH-", "{name}");
 
         std::fs::write(dir.join("ssh_config"), "NoSuchOption yes\n").unwrap();
-        let error = Host::connect(&connection, &dir.join(".quorate")).await.err().unwrap().advised().pack();
+        let error = Host::connect(&connection, &dir.join(".quorate")).await.err().unwrap().with_fixes();
         assert!(error.contains(name) && !error.contains("quorate-ssh-"), "{error}");
     }
 }
@@ -378,7 +378,7 @@ async fn closed_port_is_reported_as_refused() {
 async fn host_and_user_keys_are_checked_and_the_fix_is_named() {
     let sshd = Sshd::start("");
     let connect_error = async |ssh: Ssh| match sshd.connect_as(ssh).await {
-        Err(error @ HostError::Connect { .. }) => error.advised().pack(),
+        Err(error @ HostError::Connect { .. }) => error.with_fixes(),
         Err(other) => panic!("{other}"),
         Ok(_) => panic!("connected"),
     };
@@ -462,7 +462,7 @@ async fn sudo_is_used_and_its_refusals_are_classified() {
     assert_eq!(output.stdout, b"by=\n");
 
     with_sudo("echo 'sudo: a password is required' >&2; exit 1");
-    let error = host.run(&command).await.unwrap_err().advised().pack();
+    let error = host.run(&command).await.unwrap_err().with_fixes();
     assert!(error.contains("sudo requires a password") && error.contains("NOPASSWD"), "{error}");
     // A command that fails by itself and mentions sudo is not a sudo refusal.
     let output = host

@@ -1,9 +1,8 @@
 //! Decides how to reach a cluster whose members are not adopted, and what to report if that fails too.
 
-use super::ImportRequest;
 use super::external::Attempt;
+use super::{ImportRequest, Obstacles};
 use crate::facts::inventory::Inventory;
-use crate::units::Advised;
 
 /// How to reach the members without their hosts.
 pub(crate) struct Direct {
@@ -15,19 +14,12 @@ pub(crate) struct Direct {
     pub has_ssh: bool,
 }
 
-/// What stands in the way of an import.
-#[derive(Default)]
-pub(crate) struct Rejection {
-    pub reasons: Vec<String>,
-    pub hints: Vec<String>,
-}
-
 /// The ways to import a cluster with runtime "external".
 pub(crate) struct Fallback {
     /// In the order in which to try them.
     pub attempts: Vec<Attempt>,
     /// Why the members cannot be adopted, if that was tried.
-    adoption: Option<Rejection>,
+    adoption: Option<Obstacles>,
     /// The user has given the members' URLs.
     has_urls: bool,
 }
@@ -37,11 +29,13 @@ impl Fallback {
     pub fn new(
         request: &ImportRequest,
         direct: &Direct,
-        adoption: Option<Rejection>,
+        adoption: Option<Obstacles>,
         observed: Option<&Inventory>,
     ) -> Self {
         let reason = match &adoption {
-            Some(rejection) => rejection.reasons.first().map(|reason| Advised::of(reason).seen).unwrap_or_default(),
+            Some(rejection) => {
+                rejection.0.first().map(|reason| crate::units::one_line(&reason.observed)).unwrap_or_default()
+            }
             None => "the import was given only the way to their API".to_owned(),
         };
         let from_here = Attempt::direct(request, &direct.certificates, &reason);
@@ -60,14 +54,13 @@ impl Fallback {
     }
 
     /// Chooses what to report from the rejections of all attempts.
-    pub fn give_up(self, rejections: Vec<Rejection>) -> Rejection {
+    pub fn give_up(self, rejections: Vec<Obstacles>) -> Obstacles {
         // The failure of a guessed URL would only distract from why the adoption has failed.
         let was_api_meant = self.has_urls || self.adoption.is_none();
         let mut reported = self.adoption.unwrap_or_default();
         let first = self.attempts.iter().zip(rejections).find(|(attempt, _)| !attempt.guesses_distribution());
         if was_api_meant && let Some((_, rejection)) = first {
-            reported.reasons.extend(rejection.reasons);
-            reported.hints.extend(rejection.hints);
+            reported.0.extend(rejection.0);
         }
         reported
     }

@@ -9,7 +9,6 @@
 mod access;
 pub(crate) mod ansible;
 mod auth;
-mod compat;
 mod container;
 mod draft;
 pub(crate) mod external;
@@ -28,9 +27,8 @@ use std::collections::BTreeSet;
 
 pub(crate) use access::missing_permissions;
 pub(crate) use auth::with_auth;
-pub use compat::*;
 pub(crate) use draft::next_request;
-pub use draft::{Target, TargetError, draft};
+pub use draft::{Target, draft};
 pub(crate) use pin::with_pin;
 pub(crate) use text::write_spec;
 
@@ -105,8 +103,21 @@ impl ImportRequest {
 }
 
 /// The reasons why no spec can be generated, one sentence each.
-#[derive(Debug)]
+#[derive(Debug, Default, PartialEq, thiserror::Error)]
+#[error("cannot generate a spec: {}", .0.iter().map(|reason| reason.observed.as_str()).collect::<Vec<_>>().join("; "))]
 pub(crate) struct Obstacles(pub Vec<Problem>);
+
+impl Obstacles {
+    pub fn one(reason: String) -> Self {
+        Self(vec![Problem::observed(reason)])
+    }
+}
+
+impl crate::units::Hinted for Obstacles {
+    fn fixes(&self) -> Vec<crate::units::Fix> {
+        Problem::distinct_fixes(&self.0)
+    }
+}
 
 /// Whether a spec can be written for the member. It may be down, or its host unreachable. It must not be hidden by missing
 /// permissions, or run in a way that quorate cannot adopt.

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::facts::data_move::{DataPart, MoveRecord};
 use crate::facts::inventory::{Inventory, MemberFacts, OptionSource};
 use crate::knowledge::Knowledge;
-use crate::plan::slips_of_settings;
+use crate::plan::invalid_settings;
 use crate::spec;
 use crate::units::Version;
 
@@ -59,7 +59,7 @@ pub(super) fn select_settings(inventory: &Inventory, version: &Version, knowledg
     };
     let later = knowledge.rungs().iter().filter_map(|rung| knowledge.latest(rung.to)).filter(|later| *later > version);
     for version in std::iter::once(version).chain(later) {
-        let rejected = slips_of_settings(&settings.declared, version, knowledge).into_iter().map(|slip| slip.option);
+        let rejected = invalid_settings(&settings.declared, version, knowledge).into_iter().map(|slip| slip.option);
         let is_ignored = |name: &&String| {
             is_in_config_file(name) && knowledge.flag(name).is_some_and(|flag| !flag.is_read_from_config(version))
         };

@@ -51,7 +51,11 @@ fn declared(text: &str) -> Cluster {
 
 #[track_caller]
 fn text(situation: &Situation, request: &ImportRequest) -> String {
-    spec_text(request, &situation.inventory, &KNOWLEDGE).unwrap()
+    write_spec(request, &situation.inventory, &KNOWLEDGE).unwrap()
+}
+
+fn follow(request: &ImportRequest, inventory: &Inventory) -> Result<Option<ImportRequest>, Obstacles> {
+    next_request(request, inventory, request.targets.len())
 }
 
 #[test]
@@ -156,7 +160,7 @@ fn member_in_a_container_is_not_adopted() {
         process.in_container = true;
         process.is_declared_member = false;
     });
-    let error = spec_text(&named(), &contained.inventory, &KNOWLEDGE).unwrap_err().advised().pack();
+    let error = write_spec(&named(), &contained.inventory, &KNOWLEDGE).unwrap_err().with_fixes();
     assert!(error.contains("10.0.0.12: process 700 runs /usr/bin/etcd in a container"), "{error}");
     assert!(error.contains("\n  do: have a systemd unit, a Compose file"), "{error}");
 }
@@ -258,7 +262,7 @@ fn members_with_different_units_each_declare_theirs() {
 #[test]
 fn hosts_of_different_clusters_are_refused() {
     let two = healthy("3.5.33").etcd("m3", |etcd| etcd.cluster_id = ClusterId(5));
-    let error = follow(&named(), &two.inventory).unwrap_err().advised().pack();
+    let error = follow(&named(), &two.inventory).unwrap_err().with_fixes();
     assert!(error.contains("10.0.0.11 and deploy@10.0.0.13 run members of different clusters"), "{error}");
 }
 
@@ -270,7 +274,7 @@ fn unnamed_unreachable_host_is_not_an_extra_member() {
     let next = follow(&request(&["10.0.0.11", "10.0.0.12", "10.0.0.13"]), &unreachable.inventory).unwrap().unwrap();
     let names: Vec<&str> = next.targets.iter().map(|target| target.name.as_ref().unwrap().as_str()).collect();
     assert_eq!(names, ["m1", "m2", "m3"]);
-    let text = spec_text(&next, &unreachable.inventory, &KNOWLEDGE).unwrap();
+    let text = write_spec(&next, &unreachable.inventory, &KNOWLEDGE).unwrap();
     assert!(text.contains("# Not checked: its host is unreachable.\n  member \"m3\""), "{text}");
 }
 
@@ -309,7 +313,7 @@ fn endpoint_selects_among_several_etcds_on_a_host() {
 #[test]
 fn members_of_two_versions_are_in_the_middle_of_an_upgrade() {
     let mixed = healthy("3.1.20").runs("m1", "3.2.32");
-    let text = spec_text(&named(), &mixed.inventory, &KNOWLEDGE).unwrap();
+    let text = write_spec(&named(), &mixed.inventory, &KNOWLEDGE).unwrap();
     assert!(text.contains("An upgrade is in progress: m1 runs 3.2.32, m2 runs 3.1.20, m3 runs 3.1.20."), "{text}");
     assert!(text.contains("version = \"3.2.32\" # the newest version that a member runs"), "{text}");
 }
@@ -322,7 +326,7 @@ fn a_spec_needs_one_member_that_can_be_observed() {
     let elsewhere = ImportRequest { reach: Reach::Local, targets: vec![Target::unnamed_here()], ..named() };
     let mut one = healthy("3.5.33");
     one.inventory.members.truncate(1);
-    assert!(follow(&elsewhere, &one.inventory).unwrap_err().advised().pack().contains("on another host"));
+    assert!(follow(&elsewhere, &one.inventory).unwrap_err().with_fixes().contains("on another host"));
 }
 
 #[test]
@@ -474,7 +478,7 @@ fn process_started_by_hand_is_reported_and_not_attributed_to_sshd() {
             host.processes[0].exe = "/usr/bin/etcd".to_owned();
             host.processes[0].unit = unit.map(str::to_owned);
         });
-        let error = spec_text(&named(), &by_hand.inventory, &KNOWLEDGE).unwrap_err().advised().pack();
+        let error = write_spec(&named(), &by_hand.inventory, &KNOWLEDGE).unwrap_err().with_fixes();
         assert!(error.contains("process 700 runs /usr/bin/etcd, but has no dedicated systemd unit"), "{error}");
     }
 }
@@ -499,7 +503,7 @@ fn members_on_one_machine_are_reached_as_the_first_is() {
         "{next:?}"
     );
     assert_eq!(declared(&draft(&next, "/tmp/state")).members.len(), 3);
-    let text = spec_text(&next, &whole, &KNOWLEDGE).unwrap();
+    let text = write_spec(&next, &whole, &KNOWLEDGE).unwrap();
     assert_snapshot!(text);
     assert_eq!(declared(&text).members.len(), 3);
 }
@@ -565,7 +569,7 @@ fn a_store_that_root_cannot_write_to_is_moved() {
 #[test]
 fn hints_name_only_import_options_that_were_not_given() {
     let error = |found: &Situation, request: &ImportRequest| {
-        spec_text(request, &found.inventory, &KNOWLEDGE).unwrap_err().advised().pack()
+        write_spec(request, &found.inventory, &KNOWLEDGE).unwrap_err().with_fixes()
     };
     let denied = "user name is empty".to_owned();
     let with_auth = healthy("3.5.33").every_etcd(|etcd| {

@@ -3,15 +3,12 @@
 //! The same entries drive the engine and the progress views.
 
 pub(crate) mod availability;
-mod compat;
 
 use std::collections::BTreeMap;
 
-pub use compat::*;
 use serde::{Deserialize, Serialize};
 
 use self::availability::Answers;
-use crate::legacy;
 use crate::plan::model::{MembershipOperation, Operation, StepId};
 use crate::spec::hooks::HookPoint;
 use crate::units::{
@@ -256,7 +253,6 @@ pub enum EffectResult {
     Refused {
         reason: String,
         todo: Vec<String>,
-        #[doc(hidden)]
         #[serde(skip)]
         typed: TypedFixes,
     },
@@ -266,7 +262,6 @@ pub enum EffectResult {
         /// Hints for fixing the failure, if any are known.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         todo: Vec<String>,
-        #[doc(hidden)]
         #[serde(skip)]
         typed: TypedFixes,
         /// Set if later runs need to know how it failed.
@@ -351,7 +346,9 @@ impl EffectResult {
     /// The cause of a failure. Journals that predate the `cause` field have it at the start of the reason.
     pub(crate) fn failure_cause(&self) -> Option<FailureCause> {
         let Self::Failed { reason, cause, .. } = self else { return None };
-        cause.or_else(|| reason.starts_with(legacy::ALL_MEMBERS_EXITED).then_some(FailureCause::AllMembersExited))
+        // This is a stored format, and must not follow the wording of the message.
+        const ALL_MEMBERS_EXITED: &str = "no member came up: ";
+        cause.or_else(|| reason.starts_with(ALL_MEMBERS_EXITED).then_some(FailureCause::AllMembersExited))
     }
 }
 
@@ -538,7 +535,6 @@ pub enum Ending {
         reason: String,
         rolled_back: Option<MemberName>,
         todo: Vec<String>,
-        #[doc(hidden)]
         #[serde(skip)]
         typed: TypedFixes,
     },

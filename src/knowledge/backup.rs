@@ -1,6 +1,6 @@
 //! How each version's data is backed up, and what each method requires.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use super::block::Reader;
 use super::error::Problem;
@@ -8,9 +8,8 @@ use super::fact::Fact;
 use super::versions::Versions;
 
 /// A method of backing up a cluster's data.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BackupRule {
-    #[serde(flatten)]
     pub fact: Fact,
     pub versions: Versions,
     pub saves: KeySpace,
@@ -21,14 +20,14 @@ pub struct BackupRule {
     pub barrier_reads: u32,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum KeySpace {
     V2,
     V3,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BackupMeans {
     /// The Snapshot RPC of the v3 API. The snapshot includes its own digest.

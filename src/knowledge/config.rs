@@ -1,6 +1,6 @@
 //! What each version requires of a member's configuration, apart from option names.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use super::block::Reader;
 use super::error::Problem;
@@ -9,20 +9,18 @@ use super::versions::Versions;
 use crate::units::Span;
 
 /// A rule about the values, sources or files of a member's configuration, and the versions that it applies to.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigRule {
-    #[serde(flatten)]
     pub fact: Fact,
     pub versions: Versions,
     pub rule: ConfigRuleKind,
     pub effect: Effect,
-    #[serde(skip_serializing_if = "LooksAt::is_everything")]
     pub looks_at: LooksAt,
 }
 
 /// The configuration sources in which etcd enforces a rule. A member with a config file ignores all other sources, and
 /// some rules are not enforced in that file.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LooksAt {
     #[default]
@@ -30,14 +28,8 @@ pub enum LooksAt {
     ArgumentsAndEnvironment,
 }
 
-impl LooksAt {
-    const fn is_everything(&self) -> bool {
-        matches!(self, Self::Everything)
-    }
-}
-
 /// What etcd does if the rule is violated.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Effect {
     /// etcd does not start, so the rule must be satisfied before a member is stopped.
@@ -51,7 +43,7 @@ pub enum Effect {
 }
 
 /// The kinds of configuration rule. Their numbers and option names come from the data files.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(tag = "rule", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum ConfigRuleKind {
     /// Hosts in these URL options must be IP addresses or `localhost`, unless the URL is a Unix socket.
@@ -119,7 +111,7 @@ pub enum ConfigRuleKind {
     UnknownEnvironment {},
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum YamlType {
     String,

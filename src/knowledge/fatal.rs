@@ -1,13 +1,13 @@
 //! Finds the line of a log that says why etcd has exited, or is stuck.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::{Knowledge, LogLevel};
 use crate::erased::json;
 
 /// What keeps a member from running.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Crash {
     DatabaseDamaged,
@@ -34,7 +34,7 @@ pub enum Crash {
 }
 
 /// What keeps a running member from serving.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Stall {
     DatabaseLocked,

@@ -1,7 +1,5 @@
 //! The features and APIs of each version.
 
-use serde::Serialize;
-
 use super::block::Reader;
 use super::error::Problem;
 use super::fact::Fact;
@@ -115,8 +113,7 @@ features! {
 }
 
 /// The API that is used to read a member's state and back up its data.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClientApi {
     V2,
     V3,
@@ -150,11 +147,9 @@ impl Features {
 }
 
 /// A feature and the versions that have it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FeatureFact {
-    #[serde(flatten)]
     pub fact: Fact,
-    #[serde(skip)]
     pub feature: Feature,
     pub versions: Versions,
 }

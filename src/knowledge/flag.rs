@@ -137,26 +137,6 @@ pub enum FlagState<'a> {
     Unknown,
 }
 
-/// How an option changes from one version to another.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct OptionChange<'a> {
-    pub flag: &'a str,
-    pub change: OptionChangeKind<'a>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum OptionChangeKind<'a> {
-    Added,
-    Removed,
-    Deprecated,
-    /// The default changes, which affects members that do not set the option.
-    Default {
-        from: &'a str,
-        to: &'a str,
-    },
-}
-
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Body {
@@ -254,21 +234,6 @@ impl Flag {
         match &self.zero_means {
             Some(meant) if value.trim() == "0" => Some(meant),
             _ => Some(value),
-        }
-    }
-
-    pub(super) fn change(&self, from: &Version, to: &Version) -> Option<OptionChangeKind<'_>> {
-        match (self.versions.contains(from), self.versions.contains(to)) {
-            (false, true) => Some(OptionChangeKind::Added),
-            (true, false) => Some(OptionChangeKind::Removed),
-            (false, false) => None,
-            (true, true) => match (self.default(from), self.default(to)) {
-                (Some(from), Some(to)) if from != to => Some(OptionChangeKind::Default { from, to }),
-                _ => {
-                    let deprecated = |version| matches!(self.state(version), FlagState::Deprecated { .. });
-                    (!deprecated(from) && deprecated(to)).then_some(OptionChangeKind::Deprecated)
-                }
-            },
         }
     }
 

@@ -111,7 +111,6 @@ impl Draft {
             }
             "stop_bound" => self.stops.push(read_with(StopTimeout::read, reader, &mut facts, |x| one(&x.fact))?),
             "settle" => self.settles.push(read_with(SettleRule::read, reader, &mut facts, |x| one(&x.fact))?),
-            // It is not a `feature`, because the exported list of those cannot grow.
             "without_snap_files" => {
                 let fact = reader.fact()?;
                 self.without_snap_files.push(reader.required("in")?);

@@ -1,6 +1,6 @@
 //! Separates the log lines that are normal during an upgrade from those that are not.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use super::block::Reader;
 use super::error::Problem;
@@ -11,27 +11,24 @@ use super::versions::Versions;
 use crate::units::Version;
 
 /// A kind of etcd log line, and what it means.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone)]
 pub struct LogPattern {
-    #[serde(flatten)]
     pub fact: Fact,
     /// The versions that write this line.
     pub versions: Versions,
     pub class: LogClass,
+    #[cfg_attr(not(test), expect(dead_code, reason = "it informs the readers of `modules/etcd`"))]
     pub moment: LogMoment,
     pub regex: Pattern,
     /// The hazard, defect or rule that this line is a symptom of.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
     /// What keeps a member from running, if it exits with this line.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub crash: Option<Crash>,
     /// What keeps a running member from serving, if it logs this line.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub stall: Option<Stall>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LogClass {
     /// Normal in the given phase, and harmless.
@@ -49,7 +46,7 @@ pub enum LogClass {
 }
 
 /// The phase in which a line is normal.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LogMoment {
     AnyTime,
@@ -63,6 +60,7 @@ pub enum LogMoment {
 
 /// The classification of a log line.
 #[derive(Debug, Clone, Copy)]
+#[cfg_attr(not(test), expect(dead_code, reason = "the tests check which pattern or level has decided"))]
 pub enum LogVerdict<'a> {
     Expected(&'a LogPattern),
     Success(&'a LogPattern),
@@ -73,8 +71,7 @@ pub enum LogVerdict<'a> {
     Ordinary,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LogLevel {
     /// The line has no level, because it is in Go's default log format (2.0, 2.1) or journald stripped it.
     Unmarked,

@@ -11,7 +11,6 @@
 mod backup;
 mod block;
 mod client_change;
-mod compat;
 mod config;
 mod error;
 mod explain;
@@ -36,32 +35,36 @@ mod versions;
 #[cfg(test)]
 mod tests;
 
+#[cfg(test)]
+pub use fact::Source;
+#[cfg(test)]
+pub use fact::SourceKind;
+#[cfg(test)]
+pub use log::LogMoment;
+#[cfg(test)]
+pub use rung::OldBinary;
 use std::path::Path;
 
-pub use backup::{BackupMeans, BackupRule, KeySpace};
+pub use backup::{BackupRule, KeySpace};
 pub(crate) use client_change::ClientChange;
-pub use compat::*;
 pub use config::{ConfigRule, ConfigRuleKind, Effect, LooksAt, YamlType};
-pub use error::{KnowledgeError, Problem};
+pub use error::KnowledgeError;
 pub use explain::{Explanation, FactKind};
-pub use fact::{Fact, Source, SourceKind};
+pub use fact::Fact;
 pub(crate) use fatal::{Crash, Stall, fatal_message, most_repeated_warning, peer_error};
 pub use feature::{ClientApi, Feature, FeatureFact, Features};
 pub use files::option_types;
-pub use flag::{Flag, FlagDefault, FlagKind, FlagState, OptionChange, OptionChangeKind, Replacement, UrlOfAddress};
+pub use flag::{Flag, FlagKind, FlagState, Replacement};
 pub(crate) use flaw::{Flaw, FlawCondition, FlawKind};
 pub(crate) use listeners::{may_lose_plain_listener, plain_listener_fix};
-pub use log::{LogClass, LogLevel, LogMoment, LogPattern, LogVerdict};
+pub use log::{LogLevel, LogPattern, LogVerdict};
 pub(crate) use os_error::{Errno, OsError};
 pub use release::{Defect, Line, ReleaseStatus, Support, Weight};
 pub use requirement::{Check, Hazard, HazardCure, HazardKind, Requirement, Severity, When};
 pub use restore::{RestoreMeans, RestoreRule};
-pub use rung::{
-    Advisory, Affected, Audience, Change, Downgrade, DowngradeMeans, MixedRollback, OldBinary, Proof, ProofKind,
-    RollbackMethod, RollbackRule, Rung,
-};
-pub use timing::{SettleRule, StopTimeout, Timing, VersionCheck};
-pub use versions::{Versions, VersionsError};
+pub use rung::{Affected, Change, Downgrade, MixedRollback, RollbackMethod, Rung};
+pub use timing::Timing;
+pub use versions::Versions;
 
 use crate::units::{Minor, Version};
 
@@ -236,12 +239,6 @@ impl Knowledge {
         &self.flags
     }
 
-    /// Returns how the options change between two versions, sorted by name.
-    pub fn option_changes<'a>(&'a self, from: &Version, to: &Version) -> Vec<OptionChange<'a>> {
-        let change = |flag: &'a Flag| Some(OptionChange { flag: &flag.name, change: flag.change(from, to)? });
-        self.flags.iter().filter_map(change).collect()
-    }
-
     /// Returns the rules that a member's configuration must satisfy to run this version.
     pub fn config_rules<'a>(&'a self, version: &'a Version) -> impl Iterator<Item = &'a ConfigRule> {
         self.config_rules.iter().filter(|rule| rule.versions.contains(version))
@@ -267,10 +264,6 @@ impl Knowledge {
 
     pub fn timing(&self) -> &Timing {
         &self.timing
-    }
-
-    pub fn log_patterns<'a>(&'a self, version: &'a Version) -> impl Iterator<Item = &'a LogPattern> {
-        self.logs.iter().filter(|pattern| pattern.versions.contains(version))
     }
 
     /// Classifies a log line of a member with this version.

@@ -1,6 +1,6 @@
 //! Minor versions and their releases: the latest patch, the patches to avoid, and the supported platforms.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use super::block::Reader;
 use super::error::Problem;
@@ -10,7 +10,7 @@ use super::versions::Versions;
 use crate::units::{Minor, Version};
 
 /// A minor version and its releases.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
     pub minor: Minor,
     /// The latest patch release known when the data was written. A multi-version upgrade uses it.
@@ -26,7 +26,7 @@ pub struct Line {
     pub sources: Vec<Source>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Support {
     Supported,
@@ -36,20 +36,18 @@ pub enum Support {
 }
 
 /// A known defect in some patch releases of a minor version.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Defect {
-    #[serde(flatten)]
     pub fact: Fact,
     pub versions: Versions,
     /// The patch release of the same minor version to use instead.
     pub use_instead: Version,
     pub weight: Weight,
     /// Set if the defect loses or corrupts data, to the condition under which it does.
-    #[serde(skip)]
     pub(super) loses_data: Option<FlawCondition>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Weight {
     /// Informational. The defect needs a rare condition, or an operation that quorate does not perform.

@@ -9,9 +9,8 @@ use super::fact::Fact;
 use super::versions::Versions;
 
 /// A method of creating a cluster from a backup.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RestoreRule {
-    #[serde(flatten)]
     pub fact: Fact,
     /// The versions that the backup may be taken on.
     pub of: Versions,

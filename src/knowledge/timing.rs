@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 
 use super::block::Reader;
 use super::error::Problem;
@@ -11,9 +11,8 @@ use super::versions::Versions;
 use crate::units::{Bytes, Span, Version};
 
 /// How often the leader checks whether it can raise the cluster version.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct VersionCheck {
-    #[serde(flatten)]
     pub fact: Fact,
     pub versions: Versions,
     pub interval: Span,
@@ -22,9 +21,8 @@ pub struct VersionCheck {
 }
 
 /// How long a member may take to stop gracefully.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StopTimeout {
-    #[serde(flatten)]
     pub fact: Fact,
     pub at_least: Span,
     /// The fixed part of the request timeout.
@@ -35,7 +33,6 @@ pub struct StopTimeout {
     pub requests: u32,
     pub margin: Span,
     /// Versions that wait up to one request timeout for open client streams before they stop.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub drains_streams_in: Option<Versions>,
 }
 
@@ -58,9 +55,8 @@ impl StopTimeout {
 }
 
 /// The wait after upgrading each member of a cluster that has a lot of v2 data.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SettleRule {
-    #[serde(flatten)]
     pub fact: Fact,
     /// The target versions that the rule applies to.
     pub targets: Versions,
@@ -79,7 +75,7 @@ impl SettleRule {
 }
 
 /// All timing facts.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Timing {
     pub version_checks: Vec<VersionCheck>,
     pub stop: StopTimeout,
@@ -87,10 +83,6 @@ pub struct Timing {
 }
 
 impl Timing {
-    pub fn version_check(&self, version: &Version) -> Option<&VersionCheck> {
-        self.version_checks.iter().find(|check| check.versions.contains(version))
-    }
-
     pub fn settle(&self, target: &Version) -> Option<&SettleRule> {
         self.settle.iter().find(|rule| rule.targets.contains(target))
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::etcd::{Client, Dialer, Endpoint, HttpPort, TlsAccess};
-use crate::facts::inventory::{FailureKind, MemberFacts, NOT_THERE, Unobserved};
+use crate::facts::inventory::{FailureKind, MemberFacts, Unobserved};
 use crate::host::{Host, HostError, Privilege, Script};
 use crate::knowledge::Knowledge;
 use crate::observe::ObserveOptions;
@@ -32,7 +32,7 @@ pub(super) fn endpoint(
             },
             Some(file) if file.missing => Err(Unobserved::not_asked(
                 FailureKind::FileMissing,
-                &format!("{path} {NOT_THERE}; it is needed to connect to etcd"),
+                &format!("{path} does not exist or is not a file; it is needed to connect to etcd"),
             )),
             _ => Err(not_asked(format!(
                 "{path} cannot be read by the account that quorate uses on {}; it is needed to connect to etcd",

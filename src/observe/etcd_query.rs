@@ -7,7 +7,7 @@ use crate::erased::{Order as _, join_all};
 use crate::etcd::{
     AuthState, Client, Consistency, EtcdError, Health, Metrics, NOT_FOR_LEARNERS, V2Content, VersionAnswer,
 };
-use crate::facts::inventory::{Alarm, EtcdFacts, Observed, Unobserved};
+use crate::facts::inventory::{Alarm, EtcdFacts, IllHealth, Observed, Unobserved};
 use crate::knowledge::{ClientApi, Feature, Features, Knowledge};
 use crate::spec::model::Toggle;
 use crate::units::{Bytes, Fix, Hinted, MemberId, MemberName, Problem, Revision, Version};
@@ -241,7 +241,7 @@ async fn query_v3(
             AuthState::Off => Some(false),
             AuthState::Unknown => None,
         }),
-        unhealthy: problems.into_message(),
+        unhealthy: problems.into_ill_health(),
     })
 }
 
@@ -355,7 +355,7 @@ async fn query_v2(
         auth_enabled: None,
         denied: denied.as_ref().map(|denied| denied.observed.clone()),
         denied_hints: denied.map(|denied| Fix::texts(&denied.fixes)).unwrap_or_default(),
-        unhealthy: problems.into_message(),
+        unhealthy: problems.into_ill_health(),
     })
 }
 
@@ -479,9 +479,12 @@ impl HealthProblems {
         }
     }
 
-    fn into_message(self) -> Option<String> {
-        let prefix = if self.timeouts == self.messages.len() { EtcdFacts::TIMED_OUT } else { "" };
-        (!self.messages.is_empty()).then(|| format!("{prefix}{}", self.messages.join("; ")))
+    fn into_ill_health(self) -> Option<IllHealth> {
+        match self.messages.len() {
+            0 => None,
+            count if count == self.timeouts => Some(IllHealth::TimedOut(self.messages.join("; "))),
+            _ => Some(IllHealth::Reported(self.messages.join("; "))),
+        }
     }
 }
 
@@ -584,13 +587,13 @@ mod tests {
         let message_after = |record: &dyn Fn(&mut HealthProblems)| {
             let mut problems = HealthProblems::default();
             record(&mut problems);
-            problems.into_message()
+            problems.into_ill_health()
         };
         assert!(message_after(&|problems| problems.health(Some(Err(denied())))).is_some());
         let alarms = message_after(&|problems| {
             assert!(problems.ok_or_record::<()>("its alarms", Some(Err(denied()))).is_none())
         });
-        assert_eq!(alarms.unwrap(), "its alarms: m1: Alarm: denied to a client without a user");
+        assert_eq!(alarms.unwrap().to_string(), "its alarms: m1: Alarm: denied to a client without a user");
         assert_eq!(
             message_after(&|problems| assert!(problems.unless_denied::<()>("its keys", Some(Err(denied()))).is_none())),
             None

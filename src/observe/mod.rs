@@ -14,7 +14,6 @@ mod access;
 pub(crate) mod addresses;
 pub(crate) mod auth;
 mod certificates;
-mod compat;
 mod container;
 pub(crate) mod data_check;
 mod elections;
@@ -48,16 +47,11 @@ mod tests;
 pub mod v2_left;
 pub(crate) mod wal;
 
-pub use access::login;
 pub(crate) use access::{as_reached, declared_login, tls_files};
-pub use compat::*;
-pub(crate) use endpoint::following_data;
-pub(crate) use endpoint::redirected;
+pub(crate) use endpoint::{following_data, redirected};
 pub use etcd_query::{QuickOptions, quick, served_as};
 pub use file_cache::FileCache;
-pub use member::declared_data_dir;
-pub use observation::{MemberObservation, Observation, ObserveOptions, combine_observations, observe_member};
-pub(crate) use observation::{Purpose, observe_member_for};
+pub use observation::{MemberObservation, Observation, ObserveOptions, combine_observations};
+pub(crate) use observation::{Purpose, observe_member};
 
-pub use crate::facts::{inventory, settings};
-pub use crate::spec::capabilities::DEFAULT_DATA_DIR;
+pub use crate::facts::inventory;

@@ -25,7 +25,7 @@ use crate::observe::probe_output::{File, ProbeOutput};
 use crate::observe::{certificates, container, external, facts, silent};
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, Connection, Member, Pem, Toggle};
-use crate::units::{Advised, MemberName, Problem, Version};
+use crate::units::{MemberName, Problem, Version};
 
 /// How often a member that is being stopped is checked again, once a second.
 const MAX_STOP_CHECKS: u32 = 15;
@@ -164,18 +164,9 @@ fn responding(observations: &mut [MemberObservation]) -> Vec<(&Client, &mut Etcd
 }
 
 /// Observes one member and its host, usually in two round trips, within the configured timeouts.
-pub async fn observe_member(
-    cluster: &Cluster,
-    member: &Member,
-    host: &Result<Host, String>,
-    options: &ObserveOptions<'_>,
-) -> MemberObservation {
-    let host = host.clone().map_err(|why| Problem::from(Advised::of(&why)).into());
-    observe_member_for(Purpose::Plan, cluster, member, &host, &[], options).await
-}
-
+///
 /// The member's host dials those of `peers` that are on other hosts.
-pub(crate) async fn observe_member_for(
+pub(crate) async fn observe_member(
     purpose: Purpose,
     cluster: &Cluster,
     member: &Member,
@@ -186,7 +177,7 @@ pub(crate) async fn observe_member_for(
     if member.name_on_host() != &member.name {
         let on_host = Member { name: member.name_on_host().clone(), ..member.clone() };
         let cluster = Cluster { members: vec![on_host.clone()], absent: Vec::new(), ..cluster.clone() };
-        let mut observed = Box::pin(observe_member_for(purpose, &cluster, &on_host, host, &[], options)).await;
+        let mut observed = Box::pin(observe_member(purpose, &cluster, &on_host, host, &[], options)).await;
         observed.view.name = member.name.clone();
         // The cache is by name, which now belongs to another host.
         return MemberObservation { seen_files: FileCache::default(), ..observed };

@@ -1,14 +1,8 @@
 //! The names under which the planner reports: the checks of `health::catalogue`, and the facts in `modules/etcd`.
 
-pub use crate::health::catalogue::{PLAN_RULES as RULES, PlanRule};
+pub use crate::health::catalogue::PlanRule;
 use crate::knowledge::Fact;
 use crate::plan::model::{Check, Note, Refusal};
-use crate::units::Rule;
-
-/// Returns the rule called `name`.
-pub fn find(name: &str) -> Option<&'static Rule> {
-    RULES.iter().find(|rule| rule.name == name)
-}
 
 impl PlanRule {
     /// Returns the rule with this stable name.
@@ -120,8 +114,8 @@ mod tests {
         for gate in gates {
             let value = serde_json::to_value(&gate).unwrap();
             let name = value["type"].as_str().unwrap();
-            assert!(find(name).is_some(), "no rule explains the gate {name}");
+            assert!(PlanRule::from_name(name).is_some(), "no rule explains the gate {name}");
         }
-        assert!(find("v2-settle").is_some());
+        assert!(PlanRule::from_name("v2-settle").is_some());
     }
 }

@@ -8,7 +8,11 @@ use crate::facts::inventory::{
     BinaryFacts, DataDirFacts, ListedMember, MemberFacts, OptionFact, OptionSource, SnapFile,
 };
 use crate::knowledge::Knowledge;
-use crate::plan::model::{PinnedBinary, ReleasePin};
+use crate::plan::commands::apply::{self, ApplyRequest};
+use crate::plan::commands::decision::Decision as _;
+use crate::plan::model::{PinnedBinary, Plan, Refusal, ReleasePin};
+use crate::plan::preconditions::needs::{Gathered, Need, NoPlan, PlanResult, ProofVerdict};
+use crate::plan::{Input, MissingRelease};
 use crate::spec::model::{Availability, *};
 use crate::units::{Bytes, MemberId, MemberName, RaftIndex, Sha256, Span, Version};
 
@@ -41,7 +45,7 @@ pub fn pin(release: &str, arch: &str) -> ReleasePin {
         arch: arch.to_owned(),
         source: format!("https://mirror.example/etcd-v{release}-linux-{arch}.tar.gz"),
         archive_sha256: Some(Sha256::of(format!("{release} {arch}").as_bytes())),
-        checked: "sums".to_owned(),
+        checked: crate::units::Verification::Sums,
         binaries: [
             program("etcd", etcd_digest(release), 17_301_504),
             program("etcdctl", Sha256::of(format!("etcdctl {release}").as_bytes()), 14_680_064),
@@ -243,4 +247,57 @@ pub fn data_dir() -> DataDirFacts {
 
 pub fn argument(name: &str, value: &str) -> OptionFact {
     OptionFact { name: name.to_owned(), value: value.to_owned(), source: OptionSource::Argument, effective: true }
+}
+
+/// Calls a planner until it decides or asks for a proof, as a session does. The inventory already has every fact, and the
+/// releases of `input` are those that a download would find. Also returns the needs that were met.
+pub fn gathering<T>(
+    input: &Input<'_>,
+    verdicts: BTreeMap<MemberName, ProofVerdict>,
+    planner: impl Fn(&Input<'_>, &Gathered) -> PlanResult<T>,
+) -> (PlanResult<T>, Vec<Need>) {
+    let mut gathered = Gathered { controller_arch: "amd64".to_owned(), verdicts, ..Gathered::default() };
+    loop {
+        let needs = match planner(&Input { releases: &[], missing_releases: &[], ..*input }, &gathered) {
+            Err(NoPlan::Needs(needs)) if !matches!(needs[0], Need::Proof(..)) => needs,
+            outcome => return (outcome, gathered.met),
+        };
+        for need in needs {
+            assert!(!gathered.met.contains(&need), "the planner asks for {need:?} again");
+            if let Need::Release(version, arch) = &need {
+                match input.releases.iter().find(|pin| pin.version == *version && pin.arch == *arch) {
+                    Some(pin) => gathered.releases.push(pin.clone()),
+                    None => gathered.missing.push(missing_release(input, version, arch)),
+                }
+            }
+            gathered.met.push(need);
+        }
+    }
+}
+
+fn missing_release(input: &Input<'_>, version: &Version, arch: &str) -> MissingRelease {
+    let given = input.missing_releases.iter().find(|missing| missing.version == *version && missing.arch == arch);
+    given.cloned().unwrap_or_else(|| MissingRelease {
+        version: version.clone(),
+        arch: arch.to_owned(),
+        reason: format!("no source has {}", version.minor()),
+        was_rejected: false,
+        took: Default::default(),
+    })
+}
+
+/// Plans an `apply` without options, for a cluster without a history.
+pub fn plan_apply(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
+    let request = ApplyRequest {
+        replace: &[],
+        history: &Default::default(),
+        is_partly_destroyed: false,
+        certificates: None,
+        past: &Default::default(),
+    };
+    match gathering(input, BTreeMap::new(), |input, gathered| apply::plan(input, &request, gathered)).0 {
+        Ok(plan) => plan.reviewed(input),
+        Err(NoPlan::Refused(refusals)) => Err(refusals),
+        Err(NoPlan::Needs(needs)) => panic!("`apply` asks for {needs:?}"),
+    }
 }

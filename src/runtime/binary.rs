@@ -189,13 +189,6 @@ pub async fn discard_swap(host: &Host, path: &str) -> Result<(), RuntimeError> {
     run_script(host, scripts::DISCARD_SWAP, &[&path], RENAME_DEADLINE).await.map(drop)
 }
 
-/// Prepares and commits a swap in one call, for when no client is waiting.
-pub async fn swap_binary(host: &Host, swap: &Swap) -> Result<(SwapState, PreparedSwap), RuntimeError> {
-    let prepared = prepare_swap(host, swap, None).await?;
-    let state = commit_swap(host, &prepared).await?;
-    Ok((state, prepared))
-}
-
 /// Restores the old binary, with as few preconditions as possible. The file being replaced need not exist, and no disk
 /// space is needed if the saved binary is on the same file system. A link is pointed at its old target if that is still
 /// the old binary, and otherwise at the saved one.

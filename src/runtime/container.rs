@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use super::bare::Bare;
-use super::create::CREATE_DEADLINE;
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
 use super::image::ImageInstaller;
+use super::member_runtime::CREATE_DEADLINE;
 use super::response::{Response, run_script};
 use super::restart_timer::{self, Comeback, SavedScript, TimerRequest};
 use super::scripts::Text;
@@ -202,10 +202,6 @@ impl MemberRuntime for ContainerMember<'_> {
             }
             self.run(scripts::CREATE_CONTAINER, &args, CREATE_DEADLINE).await.map(drop)
         })
-    }
-
-    fn remove(&self) -> HostCall<'_, ()> {
-        Box::pin(async move { self.refuse("starts a container, so quorate does not remove it") })
     }
 
     /// The files of an adopted member stay, because they may start other services.

@@ -66,10 +66,6 @@ impl MemberRuntime for ExternalMember<'_> {
         Box::pin(async move { refuse() })
     }
 
-    fn remove(&self) -> HostCall<'_, ()> {
-        Box::pin(async move { refuse() })
-    }
-
     fn retire<'a>(&'a self, _at: DataPaths<'a>, _service: RetiredService, _id: &'a str) -> HostCall<'a, Vec<String>> {
         Box::pin(async move { refuse() })
     }

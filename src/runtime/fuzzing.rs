@@ -30,7 +30,7 @@ fn unit(unit: Option<&UnitState>) {
 fn check_error<T>(result: Result<T, RuntimeError>) -> Option<T> {
     let shown = |error: RuntimeError| {
         assert!(error.to_string().len() < 8 * MAX_TEXT_BYTES);
-        assert_displayable(&error_text(&error.to_string(), &[], Style::plain(80)));
+        assert_displayable(&error_text(&error.to_string(), &[], None, Style::plain(80)));
     };
     result.map_err(shown).ok()
 }

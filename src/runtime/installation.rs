@@ -7,8 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 
 use super::RuntimeError;
 use super::bare::Bare;
-use super::create::CREATE_DEADLINE;
-use super::member_runtime::{AdoptedService, adopted_service};
+use super::member_runtime::{AdoptedService, CREATE_DEADLINE, adopted_service};
 use super::response::{run_script, run_script_with_input};
 use super::scripts::{self, Text};
 use crate::erased::Order as _;

@@ -3,11 +3,10 @@
 
 use std::time::Duration;
 
-use super::member_runtime;
 use super::scripts::Text;
 use crate::host::Host;
+use crate::runtime::RuntimeError;
 use crate::runtime::response::run_script;
-use crate::runtime::{RuntimeError, Site};
 use crate::units::host_text::identifier;
 
 /// The timeout for reading a member's log.
@@ -27,21 +26,6 @@ pub struct LogLines {
     pub lines: Vec<String>,
     /// The position from which the next read continues.
     pub cursor: LogCursor,
-}
-
-/// Returns the current end of the log.
-pub async fn log_cursor(host: &Host, site: &Site) -> Result<LogCursor, RuntimeError> {
-    member_runtime(host, site).log_cursor().await
-}
-
-/// Returns the lines logged since `cursor`, or the newest `most` of them if there are more.
-pub async fn log_lines_since(
-    host: &Host,
-    site: &Site,
-    cursor: &LogCursor,
-    max_lines: u32,
-) -> Result<LogLines, RuntimeError> {
-    member_runtime(host, site).log_lines_since(cursor, max_lines).await
 }
 
 /// Runs a runtime's log script for the unit or directory `service`.

@@ -20,11 +20,11 @@ use crate::runtime::{RuntimeError, Site};
 use crate::spec::model::{Container, Runtime};
 use crate::units::Sha256;
 
-/// The result of an asynchronous method. Exported functions await these, so they must be `Send`. With `async_trait`, the
-/// compiler would prove that from scratch for every method, which is slow.
+/// The result of an asynchronous method. With `async_trait`, the compiler would prove from scratch for every method
+/// that it is `Send`, which is slow.
 pub(crate) type HostCall<'a, T> = futures_util::future::BoxFuture<'a, Result<T, RuntimeError>>;
 
-/// The life cycle of one member. A method without a comment is documented at the function of the same name in this module.
+/// The life cycle of one member.
 pub(crate) trait MemberRuntime: Send + Sync {
     /// Changes what the member runs.
     fn installer(&self) -> &dyn Installer;
@@ -33,10 +33,17 @@ pub(crate) trait MemberRuntime: Send + Sync {
     /// How long to watch a start, for a member that may take `ready_timeout` to serve.
     fn start_watch(&self, ready_timeout: Duration) -> Duration;
 
+    /// Returns the member's current process state.
     fn is_running(&self, digest: Digest) -> HostCall<'_, MemberNow>;
+    /// Stops the member with SIGTERM and waits up to `timeout` for it to exit. It never sends SIGKILL, although systemd
+    /// applies its own TimeoutStopSec. Refuses, leaving the member running, if the disk lacks space for the next steps.
     fn stop(&self, timeout: Duration, room: Room) -> HostCall<'_, StopOutcome>;
+    /// Starts the member and watches it for at most `watch`. A Type=notify unit is watched until it reports readiness, and
+    /// other units return as soon as they run. A plain process is watched for all of `watch`, so keep that short or zero.
     fn start(&self, watch: Duration) -> HostCall<'_, StartOutcome>;
+    /// Like [`Self::start`], with `more` appended to the configured arguments for this start only.
     fn start_joining<'a>(&'a self, more: &'a [String], watch: Duration) -> HostCall<'a, StartOutcome>;
+    /// Removes what [`Self::start_joining`] has added, so that the next start uses the member's own configuration.
     fn end_joining(&self) -> HostCall<'_, ()> {
         Box::pin(async move { Ok(()) })
     }
@@ -46,9 +53,9 @@ pub(crate) trait MemberRuntime: Send + Sync {
     }
     /// Returns the newest `limit` lines after `cursor`. An empty cursor only finds the end of the log.
     fn read_log<'a>(&'a self, cursor: &'a str, limit: u32) -> HostCall<'a, LogLines>;
+    /// Creates a member from a staged release: its account, data directory, binaries, and unit or process directory. The
+    /// member is not started. Refuses if any of these already exists, unless it is exactly what an earlier attempt left.
     fn create<'a>(&'a self, spec: &'a CreateSpec, templates: &'a Templates) -> HostCall<'a, ()>;
-    /// See [`super::remove_created`].
-    fn remove(&self) -> HostCall<'_, ()>;
     /// Disables a stopped member and moves its data aside. Returns the new paths.
     fn retire<'a>(&'a self, at: DataPaths<'a>, service: RetiredService, id: &'a str) -> HostCall<'a, Vec<String>>;
     /// Makes the member start at boot again, after [`Self::retire`] has kept its service. Call it before
@@ -182,3 +189,6 @@ pub(super) trait Orchestrator: Sync {
 pub(super) fn orchestrator(host: &Host) -> Option<&dyn Orchestrator> {
     Some(host.helper()?)
 }
+
+/// The timeout for creating a user, copying two binaries and reloading systemd on a slow host.
+pub(super) const CREATE_DEADLINE: Duration = Duration::from_secs(300);

@@ -14,10 +14,8 @@ mod binary;
 pub(crate) mod boot;
 mod certificates;
 pub(crate) mod clients;
-mod compat;
 mod container;
 mod copy_progress;
-mod create;
 pub(crate) mod data_move;
 mod data_swap;
 pub(crate) mod database_file;
@@ -63,14 +61,12 @@ mod trial;
 
 pub use binary::{
     COPY_DEADLINE, Keep, Kept, PreparedSwap, Swap, SwapBack, SwapState, SwapTarget, commit_swap, discard_swap,
-    find_kept, keep_binary, prepare_swap, swap_back, swap_binary,
+    find_kept, keep_binary, prepare_swap, swap_back,
 };
 pub(crate) use certificates::{
     PemTarget, read_certificate_files, read_certificates, read_key, write_certificates, write_key,
 };
-pub use compat::*;
 pub use copy_progress::CopyProgress;
-pub use create::{create, remove_created};
 pub use data_swap::{
     DataPaths, Replaced, StagedCopy, mark_replacement, replace_data, stage_rollback_point, unmark_replacement,
 };
@@ -80,8 +76,8 @@ pub(crate) use image::{ImageDownload, download_programs, pull_image};
 pub(crate) use installer::Installer;
 #[cfg(any(test, feature = "sim"))]
 pub(crate) use installer::StageProgress;
-pub use leftovers::{Removed, leftovers, remove_leftovers};
-pub use log::{LOG_DEADLINE, LogCursor, LogLines, log_cursor, log_lines_since};
+pub use leftovers::{leftovers, remove_leftovers};
+pub use log::{LOG_DEADLINE, LogCursor, LogLines};
 pub(crate) use marker::set_marker;
 pub(crate) use member_host::MemberHost;
 pub(crate) use member_runtime::{HostCall, MemberRuntime, RetiredService, member_runtime};
@@ -89,7 +85,7 @@ pub(crate) use move_back::{Aside, find_retired};
 pub(crate) use package::owning_package;
 pub(crate) use peer_port::{Listener, PortState};
 pub use raft_snapshot::{RaftSnapshot, newest_raft_snapshot};
-pub use readd::{DataState, end_joining, inspect_data, set_data_aside, start_joining};
+pub use readd::{DataState, inspect_data, set_data_aside};
 pub use restore::{Identity, RestoreFrom, RestoreRequest, StagedRestore, restore_beside};
 pub use rollback_point::{
     CopyRequest, FLUSH_DEADLINE, RollbackPoint, abandon_points, copy_data_dir, flush_rollback_point,
@@ -97,17 +93,11 @@ pub use rollback_point::{
 };
 pub(crate) use rollback_point::{copy_ahead, discard_copy_ahead, preload_copy};
 pub(crate) use service::START_WATCH;
-pub use service::{
-    Death, Digest, Exit, MemberNow, ProcessNow, Room, StartOutcome, Started, StopOutcome, UnitState, is_running, start,
-    stop,
-};
+pub use service::{Death, Digest, Exit, MemberNow, ProcessNow, Room, StartOutcome, Started, StopOutcome};
 use settings::discard_settings;
 pub use settings::{KeepSettings, SettingsState, place_settings, restore_settings, stage_settings};
-pub use stage::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged, check_staged, preflight, stage};
+pub use stage::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged, preflight, stage};
 pub(crate) use trial::TrialOutcome;
 
-pub use crate::site::{
-    ContainerSite, CopiedFile, CopiedService, CreateSpec, FIRST_LOG, ImageSite, Leftover, LeftoverKind, Service, Site,
-    Templates, Trial, TrialProgram, UnitTemplate, room_for_restore, staged_path,
-};
-pub(crate) use crate::site::{KnownPaths, layout};
+pub use crate::site::{CreateSpec, Leftover, LeftoverKind, Service, Site, Templates, Trial, TrialProgram, staged_path};
+pub(crate) use crate::site::{KnownPaths, layout, member_args};

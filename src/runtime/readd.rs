@@ -2,13 +2,10 @@
 //! an existing cluster. Its configuration does not change, because from the second start on, etcd uses its data and
 //! ignores the bootstrap options.
 
-use std::time::Duration;
-
 use super::data_swap::{DataPaths, RENAME_DEADLINE, check_id, checked, replace_data};
-use super::{StartOutcome, member_runtime};
 use crate::host::Host;
 use crate::runtime::response::run_script;
-use crate::runtime::{RuntimeError, Site, scripts};
+use crate::runtime::{RuntimeError, scripts};
 
 /// The state of a member's data directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,20 +48,4 @@ pub async fn set_data_aside(host: &Host, at: DataPaths<'_>, id: &str) -> Result<
         return Ok(None);
     }
     Ok(Some(replace_data(host, at, id).await?.aside))
-}
-
-/// Starts a member with `more` appended to its configured arguments for this start only, and watches it as [`start`]
-/// does. Under systemd, [`end_joining`] removes the override.
-pub async fn start_joining(
-    host: &Host,
-    site: &Site,
-    more: &[String],
-    watch: Duration,
-) -> Result<StartOutcome, RuntimeError> {
-    member_runtime(host, site).start_joining(more, watch).await
-}
-
-/// Removes the override, so that the next start uses the member's own configuration.
-pub async fn end_joining(host: &Host, site: &Site) -> Result<(), RuntimeError> {
-    member_runtime(host, site).end_joining().await
 }

@@ -187,7 +187,7 @@ mod tests {
     fn a_refusal_has_the_host_the_problem_and_a_hint() {
         let error = read("\nabc123 refused busy\nabc123 seen pid 7 \u{1b}[31m\n\nabc123 end refused\n").unwrap_err();
         assert_eq!(
-            error.advised().pack(),
+            error.with_fixes(),
             "m1: stop: in use: pid 7 \\u{1b}[31m\n  do: find out what started it (a watchdog such as monit, Puppet, \
              cron or a person), pause that, and run this again"
         );

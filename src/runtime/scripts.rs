@@ -41,7 +41,6 @@ pub(super) struct Text {
 
 scripts! {
     RELEASE_DIR = "stage", ["release-dir.sh"];
-    DIGESTS = "check staged files", ["digests.sh"];
     PREFLIGHT = "preflight", ["preflight.sh"];
     SAVE_BINARY = "save the old binary", ["lib-label.sh", "lib-save.sh", "save-binary.sh"];
     NEWEST_SNAP = "find the newest raft snapshot", ["newest-snap.sh"];
@@ -118,7 +117,6 @@ scripts! {
     UNPACK_DATA = "unpack the data directory", [restore, "unpack-data.sh"];
     LEFTOVERS = "list leftovers", ["lib-leftovers.sh", "leftovers.sh"];
     REMOVE_LEFTOVERS = "remove leftovers", ["lib-leftovers.sh", "remove-leftovers.sh"];
-    REMOVE_PROCESS = "remove the member", ["lib-process.sh", "remove-process.sh"];
     PROBE_PORT = "check a peer port", ["probe-port.sh"];
     LISTEN_PORT = "listen on a peer port", ["listen-port.sh"];
     RETIRE_PROCESS = "retire the member", [retire, "retire-process.sh"];

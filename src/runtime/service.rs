@@ -2,10 +2,8 @@
 
 use std::time::Duration;
 
-use super::member_runtime;
 use super::response::Response;
-use crate::host::Host;
-use crate::runtime::{RuntimeError, Site};
+use crate::runtime::RuntimeError;
 use crate::units::Sha256;
 use crate::units::host_text::identifier;
 
@@ -168,12 +166,6 @@ pub struct ProcessNow {
     pub unit: Option<UnitState>,
 }
 
-/// Stops a member with SIGTERM and waits up to `most` for it to exit. It never sends SIGKILL, although systemd applies
-/// its own TimeoutStopSec. Refuses, leaving the member running, if the disk lacks space for the next steps.
-pub async fn stop(host: &Host, site: &Site, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
-    member_runtime(host, site).stop(timeout, room).await
-}
-
 pub(super) fn stopped(response: &Response) -> Result<StopOutcome, RuntimeError> {
     if let Some(pid) = response.number("alive")? {
         return Ok(StopOutcome::StillAlive {
@@ -187,12 +179,6 @@ pub(super) fn stopped(response: &Response) -> Result<StopOutcome, RuntimeError> 
         return Ok(StopOutcome::AlreadyStopped { last_exit: exit });
     }
     Ok(StopOutcome::Stopped { exit, took: response.duration("took")? })
-}
-
-/// Starts a member and watches it for at most `watch`. A Type=notify unit is watched until it reports readiness, and
-/// other units return as soon as they run. A plain process is watched for all of `watch`, so keep that short or zero.
-pub async fn start(host: &Host, site: &Site, watch: Duration) -> Result<StartOutcome, RuntimeError> {
-    member_runtime(host, site).start(watch).await
 }
 
 pub(super) fn started(response: &Response) -> Result<StartOutcome, RuntimeError> {
@@ -211,11 +197,6 @@ pub(super) fn started(response: &Response) -> Result<StartOutcome, RuntimeError>
         already: response.get("already").is_some(),
         unit,
     }))
-}
-
-/// Returns the member's current process state.
-pub async fn is_running(host: &Host, site: &Site, digest: Digest) -> Result<MemberNow, RuntimeError> {
-    member_runtime(host, site).is_running(digest).await
 }
 
 pub(super) fn parse_state(response: &Response) -> Result<MemberNow, RuntimeError> {

@@ -96,16 +96,6 @@ fn check_program(name: &str) -> Result<&str, RuntimeError> {
     Err(RuntimeError::invalid("program", name, "is not a plain name"))
 }
 
-/// Returns the digests of files on a host, in order, with `None` for a file that is missing or unreadable.
-pub async fn check_staged(host: &Host, paths: &[&str]) -> Result<Vec<Option<Sha256>>, RuntimeError> {
-    let response = run_script(host, scripts::DIGESTS, paths, PREFLIGHT_DEADLINE).await?;
-    let digests: Vec<Option<Sha256>> = response.all("file").into_iter().map(|text| text.parse().ok()).collect();
-    if digests.len() != paths.len() {
-        return Err(response.malformed("it lists the wrong number of files", ""));
-    }
-    Ok(digests)
-}
-
 /// The check of a new binary that runs before a member is stopped.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Preflight {

@@ -7,7 +7,6 @@
 mod base;
 mod change;
 mod commands;
-mod compat;
 mod observation;
 mod planning;
 mod stored;
@@ -16,15 +15,15 @@ pub use base::context::{Events, Session, check_cluster, knowledge_of};
 pub(crate) use base::context::{SpecCheck, check_declared};
 pub use base::error::SessionError;
 pub(crate) use base::lock_wait;
-pub use base::locks::{is_here, run_under_way, this_process};
+pub use base::locks::{is_here, run_under_way};
 pub use base::rules::{CommandRule, RULES};
 pub use change::run::Ran;
 pub(crate) use change::{frontend, upgrade_path};
 pub use commands::backup::BackupSummary;
-pub use commands::clean::{Cleaned, Cleaning, Place};
+pub use commands::clean::{Cleaning, Place};
 pub(crate) use commands::export::Exported;
+pub use commands::import::Imported;
 pub(crate) use commands::import::import_any;
-pub use commands::import::{Imported, import};
 pub(crate) use commands::import_stateful_set::{NamedSet, import_stateful_set};
 pub(crate) use commands::migrate::Migrated;
 pub(crate) use commands::reboot::RebootScope;
@@ -36,9 +35,7 @@ pub use commands::stored_ids::StoredIds;
 pub(crate) use commands::{
     change_log, fleet, follow, maintain, rehearse, restore_keys, search_changes, state_clusters,
 };
-pub use compat::*;
 pub(crate) use observation::identity;
-pub use observation::observe::Live;
 pub(crate) use planning::certificates::ClientSubject;
 pub use planning::plan::Planned;
 #[cfg(any(test, feature = "sim"))]
@@ -46,6 +43,4 @@ pub(crate) use stored::history::outcome_after;
 pub(crate) use stored::origin::doubts_about;
 #[cfg(any(test, feature = "sim"))]
 pub(crate) use stored::past_changes::changes;
-pub use stored::records::{
-    Backups, BrokenBackup, Recorded, Records, kept_backups, restored_at, rungs_before, unexpected_lines,
-};
+pub use stored::records::{BrokenBackup, Recorded, Records, kept_backups, restored_at, rungs_before, unexpected_lines};

@@ -9,7 +9,6 @@
 //! replacements are data. Each edited file is parsed again, and returned only if it has exactly the intended options.
 
 mod command_line;
-mod compat;
 mod config_file;
 mod config_value;
 mod container;
@@ -27,7 +26,6 @@ mod tests;
 mod unit;
 mod unit_variables;
 
-pub use compat::*;
 pub use config_value::{line_to_write, type_wanted};
 pub use decide::{FEATURE_GATES, gates, is_as_declared, live, older_form};
 pub(crate) use decide::{live_among, substitute_value};

@@ -13,11 +13,10 @@ use std::time::{Duration, Instant, SystemTime};
 use futures_util::future::BoxFuture;
 use tokio::sync::watch;
 
-use crate::clock::{Clock, Task, TaskHandle};
-use crate::execute::availability::Quiet;
+use crate::clock::{Clock, Task, TaskHandle, millis};
 use crate::execute::driver::{RunRecords, drive};
+use crate::execute::interfaces::availability::Quiet;
 use crate::execute::interfaces::environment::{Environment, MemberHandle};
-use crate::execute::wait::millis;
 use crate::execute::world::{facts_of, site};
 use crate::facts::inventory::Inventory;
 use crate::journal::{Effect, Ending, Entry};

@@ -8,9 +8,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures_util::future::LocalBoxFuture;
 
-use crate::execute::availability::{Answers, Stalled, probe};
 use crate::execute::engine::{Directive, Engine};
+use crate::execute::interfaces::availability::{Answers, Stalled};
 use crate::execute::interfaces::environment::{AvailabilityProbe, Events, JournalWriter};
+use crate::execute::live::probe;
 use crate::journal::{Effect, EffectResult, Ending, Entry, JOURNAL_FORMAT, Line};
 use crate::plan::Held;
 use crate::plan::model::{

@@ -314,7 +314,7 @@ fn only_starts(step: &Step) -> bool {
 
 impl Mutation {
     /// Applies the mutation to the planner's output.
-    pub fn change(self, plan: &mut Plan) {
+    pub(super) fn change(self, plan: &mut Plan) {
         match self {
             Self::NoQuorumGate => remove_gates(plan, |gate| matches!(gate, Gate::QuorumWithout { .. })),
             Self::NoHealthGate => {
@@ -412,7 +412,7 @@ impl Mutation {
     }
 
     /// Applies the mutation to the inventory before the planner sees it.
-    pub fn change_inventory(self, inventory: &mut Inventory, command: Command, releases: &[Release]) {
+    pub(super) fn change_inventory(self, inventory: &mut Inventory, command: Command, releases: &[Release]) {
         match (self, command) {
             (Self::VersionForged, _) => {
                 let observed = inventory.members.iter().filter_map(|view| view.etcd.known());
@@ -461,7 +461,7 @@ impl Mutation {
     }
 
     /// Applies the mutation to the engine's directive.
-    pub fn change_directive<'p>(self, directive: Directive<'p>, stop_requested: bool) -> Directive<'p> {
+    pub(super) fn change_directive<'p>(self, directive: Directive<'p>, stop_requested: bool) -> Directive<'p> {
         match (self, directive) {
             (Self::StopWhileDown, Directive::Perform { step, .. })
                 if stop_requested && matches!(step.action, Action::ReplaceData(_)) =>

@@ -95,7 +95,7 @@ fn refresh(world: &World, no: MemberNo, facts: &mut EtcdFacts) {
     facts.raft_index = Some(index);
     facts.raft_applied_index = release.applied_index.then_some(index);
     facts.revision = release.v3.then_some(Revision(applied.revision));
-    facts.unhealthy = unhealthy(world, no);
+    facts.unhealthy = unhealthy(world, no).map(crate::facts::inventory::IllHealth::Reported);
     if facts.server_version != release.version {
         facts.server_version = release.version.clone();
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 
-use crate::execute::wait::millis;
+use crate::clock::millis;
 use crate::host::Sent;
 use crate::journal::Effect;
 use crate::plan::model::Operation;
@@ -275,10 +275,6 @@ impl MemberRuntime for SimMember<'_> {
             let is_supervised = self.is_supervised;
             self.change("create", |world| world.create(no, spec, is_supervised)).await
         })
-    }
-
-    fn remove(&self) -> HostCall<'_, ()> {
-        Box::pin(async move { Err(self.not_modeled("remove")) })
     }
 
     fn retire<'a>(

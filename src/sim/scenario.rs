@@ -355,7 +355,7 @@ fn pin(release: &Release) -> ReleasePin {
         arch: "amd64".to_owned(),
         source: "file:///releases".to_owned(),
         archive_sha256: None,
-        checked: "pinned".to_owned(),
+        checked: crate::units::Verification::Pinned,
         binaries: [("etcd".to_owned(), PinnedBinary { sha256: release.digest, size: Bytes(17_000_000) })].into(),
     }
 }

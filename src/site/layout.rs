@@ -8,7 +8,7 @@ use crate::spec::model::{Container, External, Process, Runtime, StatefulSet, Sta
 use crate::units::MemberName;
 
 /// The paths of a member that were observed or declared. The runtime supplies defaults for the others.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub(crate) struct KnownPaths<'a> {
     pub binary: Option<&'a str>,
     pub data_dir: Option<&'a str>,

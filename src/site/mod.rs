@@ -13,7 +13,11 @@ mod unit;
 pub(crate) use container::render_container_unit;
 pub(crate) use create_spec::member_args;
 pub use create_spec::{CopiedFile, CopiedService, CreateSpec, UnitTemplate};
-pub(crate) use layout::{KnownPaths, Layout, layout, systemd_site};
+#[cfg(test)]
+pub(crate) use layout::Layout;
+#[cfg(test)]
+pub(crate) use layout::systemd_site;
+pub(crate) use layout::{KnownPaths, layout};
 pub use leftover::{Leftover, LeftoverKind};
 pub(crate) use manifest::render_manifest;
 pub use trial::{Trial, TrialProgram};
@@ -56,7 +60,7 @@ pub struct Site {
 
 /// What runs the member.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[expect(clippy::large_enum_variant, reason = "there is one for each member, and the variants are exported")]
+#[expect(clippy::large_enum_variant, reason = "there is only one for each member")]
 pub enum Service {
     /// The unit name, including `.service`.
     Systemd { unit: String },
@@ -117,8 +121,7 @@ pub(crate) fn check_unit(unit: &str) -> Result<&str, SiteError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::runtime::store_dir;
-    use crate::spec::model::{Process, Runtime};
+    use crate::spec::model::Process;
 
     #[test]
     fn paths_must_be_absolute_normalized_and_on_one_line() {
@@ -143,9 +146,9 @@ mod tests {
     #[test]
     fn a_process_member_has_a_directory_with_its_name() {
         let process = Process { dir: "/srv/etcd/".into() };
-        let site = Site::process(&process, &"m1".parse().unwrap(), None, None).unwrap();
+        let site = process.site(&"m1".parse().unwrap(), KnownPaths::default()).unwrap();
         assert_eq!((site.binary.as_str(), site.data_dir.as_str()), ("/srv/etcd/m1/etcd", "/srv/etcd/m1/data"));
-        let store = store_dir(&Runtime::Process(process)).unwrap();
+        let store = process.store_dir().unwrap();
         assert_eq!(staged_path(&store, &Version::new(3, 2, 32), "etcd"), "/srv/etcd/.quorate/3.2.32/etcd");
     }
 }

@@ -235,17 +235,14 @@ mod tests {
     #[test]
     fn a_user_template_is_used_and_its_errors_are_reported() {
         let dir = tempfile::tempdir().unwrap();
-        assert_eq!(
-            Templates::from_dir(dir.path()).unwrap().render_unit(&spec()).unwrap(),
-            render_unit(&spec()).unwrap()
-        );
+        assert_eq!(Templates::from_dir(dir.path()).unwrap().render(&spec()).unwrap(), render_unit(&spec()).unwrap());
         std::fs::create_dir(dir.path().join("systemd")).unwrap();
         std::fs::write(dir.path().join(UNIT_TEMPLATE_FILE), "[Service]\nExecStart={{ program | systemd_word }}\n")
             .unwrap();
-        let text = Templates::from_dir(dir.path()).unwrap().render_unit(&spec()).unwrap();
+        let text = Templates::from_dir(dir.path()).unwrap().render(&spec()).unwrap();
         assert_eq!(text, "[Service]\nExecStart=\"/usr/local/bin/etcd\"\n");
         std::fs::write(dir.path().join(UNIT_TEMPLATE_FILE), "[Service]\nExecStart={{ programm }}\n").unwrap();
-        let error = Templates::from_dir(dir.path()).unwrap().render_unit(&spec()).unwrap_err().to_string();
+        let error = Templates::from_dir(dir.path()).unwrap().render(&spec()).unwrap_err().to_string();
         assert!(error.contains("line 2"), "{error}");
     }
 }

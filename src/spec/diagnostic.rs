@@ -5,8 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Range;
 
-use serde::Serialize;
-
 use super::sensitive;
 use crate::erased::Order as _;
 use crate::spec::rule::SpecRule;
@@ -23,15 +21,14 @@ pub const REDACTED: &str = "(sensitive value)";
 /// Shorter secrets are not redacted from messages, because they would match too many ordinary words.
 const MIN_SECRET_LEN: usize = 4;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Severity {
     Error,
     Warning,
 }
 
 /// An error or warning about the spec.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{}{summary}", place_prefix(.place.as_deref()))]
 pub struct Diagnostic {
     pub severity: Severity,
@@ -41,7 +38,6 @@ pub struct Diagnostic {
     pub summary: String,
     /// The cause of the problem and how to fix it.
     pub detail: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub place: Option<Box<Place>>,
 }
 
@@ -53,7 +49,7 @@ impl Diagnostic {
 }
 
 /// A location in a file. Lines and columns start at 1, and columns count characters.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Place {
     pub file: String,
     pub line: usize,
@@ -63,10 +59,8 @@ pub struct Place {
     /// The source lines, truncated to fit a screen. Empty if they may contain a secret.
     pub snippet: String,
     /// The number of characters cut from the start of the snippet.
-    #[serde(skip)]
     pub(super) window: usize,
     /// The byte range of the snippet that the diagnostic refers to.
-    #[serde(skip)]
     pub(super) label: Range<usize>,
 }
 
@@ -84,8 +78,7 @@ fn place_prefix(place: Option<&Place>) -> String {
 }
 
 /// All diagnostics of an invalid spec: at least one error, plus any warnings.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, thiserror::Error)]
-#[serde(transparent)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub struct Diagnostics(pub Vec<Diagnostic>);
 
 impl fmt::Display for Diagnostics {

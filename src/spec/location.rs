@@ -36,10 +36,6 @@ pub struct StoreLocation {
     pub endpoint: Option<String>,
 }
 
-#[doc(hidden)]
-#[deprecated = "use `StoreLocation`"]
-pub type S3Location = StoreLocation;
-
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "lowercase")]

@@ -22,8 +22,6 @@ use serde::{Deserialize, Serialize};
 pub use super::auth::Auth;
 pub use super::azure::AzureAccount;
 pub(crate) use super::azure::AzureCloud;
-#[allow(deprecated)]
-pub use super::location::S3Location;
 pub use super::location::{SharedState, StoreKind, StoreLocation};
 pub(crate) use super::runtimes::ContainerEngine;
 pub use super::runtimes::{

@@ -63,7 +63,6 @@ pub struct StaticPod {
     pub manifest: String,
     /// Quorate creates the members.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[doc(hidden)]
     pub managed: bool,
     /// The directory for the programs of staged and old images.
     pub store_dir: String,
@@ -76,7 +75,6 @@ impl StaticPod {
 /// A container of Docker or podman for each member. `name` is set, or at least one of `unit` and `compose_file`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-#[allow(private_interfaces, reason = "a private field would stop other crates from using `..other`")]
 pub struct Container {
     /// The unit that starts the container. A member can override it.
     pub unit: Option<String>,
@@ -89,8 +87,7 @@ pub struct Container {
     pub name: Option<String>,
     /// Set if quorate creates the members, each as a unit that runs this engine.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
-    pub engine: Option<ContainerEngine>,
+    pub(crate) engine: Option<ContainerEngine>,
     /// The directory for the programs of staged and old images.
     pub store_dir: String,
 }

@@ -233,7 +233,7 @@ mod tests {
         let (_dir, path) = written(0);
         let full = OpenOptions::new().append(true).open("/dev/full").unwrap();
         let mut journal = JournalFile { path: path.clone(), file: full, seq: 1, length: 10, shared: None };
-        let error = journal.append(Entry::StopRequested { signal: "SIGINT".to_owned() }).unwrap_err().advised().pack();
+        let error = journal.append(Entry::StopRequested { signal: "SIGINT".to_owned() }).unwrap_err().with_fixes();
         assert!(error.contains("cannot be written") && error.contains("No space left"), "{error}");
         assert!(error.contains("do: "), "{error}");
         assert_eq!((journal.seq, journal.length), (1, 10));

@@ -297,7 +297,7 @@ mod tests {
         assert_eq!(lock.left_by, None);
         let error = state.lock(holder("bob")).unwrap_err();
         assert!(matches!(&error, StateError::Locked { holder: Some(held), .. } if held.who == "alice"), "{error:?}");
-        let text = error.advised().pack();
+        let text = error.with_fixes();
         for word in ["alice on ops1", "quorate apply", "since 20", "run r1", "do: "] {
             assert!(text.contains(word), "{word:?} is not in {text}");
         }
@@ -344,7 +344,7 @@ mod tests {
         std::fs::write(state.dir().join(NAME), remote.line()).unwrap();
         let error = state.lock(holder("bob")).unwrap_err();
         assert!(matches!(error, StateError::LockedElsewhere { .. }), "{error:?}");
-        assert!(error.advised().pack().contains("quorate unlock"), "{error}");
+        assert!(error.with_fixes().contains("quorate unlock"), "{error}");
         assert!(!state.clear_lock(&holder("carol")).unwrap(), "only the record that was shown is cleared");
         assert!(state.clear_lock(&remote).unwrap());
         state.lock(holder("bob")).unwrap();

@@ -5,7 +5,6 @@
 //! store, and only downloads and temporary files in the directory. Both implement `StateStore`.
 
 mod clusters;
-mod compat;
 mod holder;
 mod journal_file;
 mod local;
@@ -17,13 +16,17 @@ mod runs;
 mod shared;
 mod store;
 
+#[cfg(any(test, feature = "fuzz"))]
+pub use journal_file::ReadBack;
+#[cfg(any(test, feature = "fuzz"))]
+pub use journal_file::read_journal;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 
 pub use holder::Holder;
-pub use journal_file::{JournalFile, ReadBack, read_journal};
+pub use journal_file::JournalFile;
 pub use lock::{LockSeen, StateLock};
 pub(crate) use maintenance::MaintenanceRecord;
 pub use runs::{RunHead, StoredRun, ids_in};
@@ -313,6 +316,7 @@ impl State {
     }
 
     /// Starts a run by creating its directory and saving the plan in it.
+    #[cfg(test)]
     pub fn begin_run(&self, plan: &Plan) -> Result<Run, StateError> {
         self.begin_run_as(&self.next_run_id()?, plan)
     }

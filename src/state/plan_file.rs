@@ -15,7 +15,7 @@ use crate::atomic_file::{self, WriteMode};
 use crate::erased::json;
 use crate::plan::commands::fleet::FleetPlan;
 use crate::plan::model::{PLAN_FORMAT, Plan};
-use crate::units::{Bytes, ConstFix, Sha256, const_fix};
+use crate::units::{Bytes, Fix, Sha256, fix, quorate};
 
 /// The value of the `type` field.
 const FILE_TYPE: &str = "quorate-plan";
@@ -66,26 +66,18 @@ pub enum PlanFileError {
 }
 
 impl PlanFileError {
-    /// Returns the hint for this error.
-    pub fn fix(&self) -> &'static str {
-        self.typed_fix().text
-    }
-
-    pub(crate) fn typed_fix(&self) -> ConstFix {
+    pub(crate) fn fix(&self) -> Fix {
         match self {
-            Self::Read { .. } | Self::Write { .. } => const_fix!("check the path and its permissions"),
+            Self::Read { .. } | Self::Write { .. } => fix!("check the path and its permissions"),
             Self::NotAFile { .. } | Self::NotForPlans { .. } => {
-                const_fix!("choose a file that does not exist yet, such as -out=new.plan")
+                fix!("choose a file that does not exist yet, such as -out=new.plan")
             }
-            Self::Unsaveable { .. } => const_fix!("apply without saving: ", quorate!("apply")),
+            Self::Unsaveable { .. } => fix!("apply without saving: ", quorate!("apply")),
             Self::NewerFormat { .. } => {
-                const_fix!(
-                    "use the version of quorate that saved it, or make a new plan: ",
-                    quorate!("plan", "-out=FILE")
-                )
+                fix!("use the version of quorate that saved it, or make a new plan: ", quorate!("plan", "-out=FILE"))
             }
             Self::NotJson { .. } | Self::NotAPlan { .. } | Self::TooLarge { .. } => {
-                const_fix!(
+                fix!(
                     "pass a file saved by ",
                     quorate!("plan", "-out=FILE"),
                     "; to apply the spec in a directory, run ",
@@ -96,7 +88,7 @@ impl PlanFileError {
             | Self::CutShort { .. }
             | Self::OlderFormat { .. }
             | Self::Damaged { .. }
-            | Self::Edited { .. } => const_fix!("make a new plan: ", quorate!("plan", "-out=FILE")),
+            | Self::Edited { .. } => fix!("make a new plan: ", quorate!("plan", "-out=FILE")),
         }
     }
 }

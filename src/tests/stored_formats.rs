@@ -9,25 +9,28 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use crate::backup::{Identities, Repository};
 use crate::drift::Baseline;
 use crate::drift::sweep::ShardResult;
 use crate::execute::event::UnexpectedLines;
 use crate::facts::holds::{Pause, Reservation};
 use crate::facts::identity::HostMarker;
 use crate::facts::setup::ClusterSetup;
+use crate::journal::{Ending, Entry, Line};
 use crate::observe::FileCache;
-use crate::plan::model::{PlanKind, Replacement, Work};
+use crate::plan::model::{Plan, PlanKind, Replacement, Work};
 use crate::session::rehearse::Rehearsal;
 use crate::state::plan_file::{self, is_subset};
 use crate::state::{Holder, State};
+use crate::units::has_extension;
 use crate::view::Again;
 use crate::view::testing::schema::Schema;
 
 /// The releases whose fixtures `record` made, and those whose fixtures `record-shared` made.
-const RELEASES: [&str; 5] = ["28efd354", "fe23b9b6", "fb0c7155", "bb56b655", "8452b4d8"];
-const RELEASES_WITH_FLEETS: [&str; 5] = ["ed257fed", "fe23b9b6", "fb0c7155", "bb56b655", "8452b4d8"];
+const RELEASES: [&str; 6] = ["28efd354", "fe23b9b6", "fb0c7155", "bb56b655", "8452b4d8", "82c32f8b"];
+const RELEASES_WITH_FLEETS: [&str; 6] = ["ed257fed", "fe23b9b6", "fb0c7155", "bb56b655", "8452b4d8", "82c32f8b"];
 /// The folders that `record-identity` made.
-const IDENTITY_FIXTURES: [&str; 2] = ["bb56b655/identity", "8452b4d8/identity"];
+const IDENTITY_FIXTURES: [&str; 3] = ["bb56b655/identity", "8452b4d8/identity", "82c32f8b/identity"];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat").join(release).join(name)
@@ -117,30 +120,79 @@ fn runs_load_with_their_plans_and_journals() {
     }
 }
 
-/// These were stored as other kinds of step.
-#[test]
-fn moves_and_hooks_for_clients_keep_their_meaning() {
-    let saved = fixture("8452b4d8/moves", "move.plan");
-    assert_lossless(&json(&saved)["plan"], &plan_file::load(&saved).unwrap());
-    assert_loads::<crate::facts::data_move::MoveRecord>(&fixture("8452b4d8/moves", "record.json"));
-    let (_dir, state) = unpack_state("8452b4d8/moves");
-    let mut plans = Vec::new();
+/// Checks every run and saved plan of a folder. Returns the runs, oldest first.
+fn load_runs(folder: &str) -> Vec<(Plan, Vec<Line>)> {
+    for path in files_in(&fixture(folder, "")).iter().filter(|path| has_extension(path, "plan")) {
+        assert_lossless(&json(path)["plan"], &plan_file::load(path).unwrap());
+    }
+    let (_dir, state) = unpack_state(folder);
+    let mut runs = Vec::new();
     for id in state.run_ids().unwrap() {
         let run = state.run(&id).unwrap();
         assert_lossless(&Value::from(json_lines(&run.dir.join("journal.jsonl"))), &run.journal.lines);
+        assert_loads::<Again>(&run.dir.join("command.json"));
         let plan = run.plan.unwrap();
         assert_lossless(&json(&run.dir.join("plan.json")), &plan);
-        plans.push(plan);
+        runs.push((plan, run.journal.lines));
     }
-    let work_of = |kind| Vec::from_iter(plans.iter().find(|plan| plan.kind() == kind).unwrap().all_work());
-    let moving = work_of(PlanKind::MoveData);
-    assert!(moving.iter().any(|work| matches!(work, Work::PrepareMoves([_]))));
-    assert!(
-        moving.iter().any(|work| matches!(work, Work::MoveData(_, planned) if planned.record.to.ends_with("/disk/m1")))
-    );
-    assert!(
-        matches!(work_of(PlanKind::NotifyClients)[..], [Work::NotifyClients(change, [_])] if change.new.len() == 4)
-    );
+    runs
+}
+
+fn last_run(folder: &str) -> (Plan, Vec<Line>) {
+    load_runs(&format!("82c32f8b/{folder}")).pop().unwrap()
+}
+
+/// These were stored as other kinds of step.
+#[test]
+fn moves_and_hooks_for_clients_keep_their_meaning() {
+    for folder in ["8452b4d8/moves", "82c32f8b/moves"] {
+        assert_loads::<crate::facts::data_move::MoveRecord>(&fixture(folder, "record.json"));
+        let runs = load_runs(folder);
+        let work_of = |kind| Vec::from_iter(runs.iter().find(|(plan, _)| plan.kind() == kind).unwrap().0.all_work());
+        let moving = work_of(PlanKind::MoveData);
+        assert!(moving.iter().any(|work| matches!(work, Work::PrepareMoves([_]))));
+        assert!(
+            moving
+                .iter()
+                .any(|work| matches!(work, Work::MoveData(_, planned) if planned.record.to.ends_with("/disk/m1")))
+        );
+        assert!(
+            matches!(work_of(PlanKind::NotifyClients)[..], [Work::NotifyClients(change, [_])] if change.new.len() == 4)
+        );
+    }
+}
+
+/// These were stored as other kinds of step, too.
+#[test]
+fn repairs_edits_of_kubeadm_and_undone_restores_keep_their_meaning() {
+    let count = |folder, is_wanted: fn(&Work<'_>) -> bool| last_run(folder).0.all_work().filter(is_wanted).count();
+    assert_eq!(count("member-list", |work| matches!(work, Work::RewriteMemberList { .. })), 1);
+    assert_eq!(count("kubeadm", |work| matches!(work, Work::EditKubeadmConfig([_, ..]))), 1);
+    assert_eq!(count("undone-restore", |work| matches!(work, Work::RevertData { .. })), 3);
+    assert_loads::<Replacement>(&fixture("82c32f8b/undone-restore", "restore.replacing"));
+    assert!(last_run("voters").0.corrects_voters);
+    assert_eq!(last_run("former-options").0.kind(), PlanKind::Restore);
+}
+
+#[test]
+fn unfinished_runs_keep_their_endings() {
+    let ending = |folder| match last_run(folder).1.pop().unwrap().entry {
+        Entry::RunEnded { ending } => ending,
+        other => panic!("{other:?}"),
+    };
+    assert!(matches!(ending("paused"), Ending::Held { .. }));
+    assert!(matches!(ending("interrupted"), Ending::Interrupted { .. }));
+    assert_eq!(ending("failed").fixes().len(), 2);
+}
+
+#[test]
+fn a_compressed_encrypted_and_signed_backup_loads() {
+    load_runs("82c32f8b/signed");
+    let (_dir, state) = unpack_state("82c32f8b/signed");
+    let backup = crate::backup::list(&state.dir().join("backups")).unwrap().complete.pop().unwrap();
+    assert!(backup.manifest.compression.is_some() && backup.manifest.encryption.is_some());
+    // The signature and the state's digest cover exactly these bytes.
+    assert_eq!(backup.manifest.text(), fs::read(backup.path.join("manifest.json")).unwrap());
 }
 
 #[tokio::test]
@@ -152,9 +204,9 @@ async fn backups_load_and_verify() {
         dirs.retain(|folder| !folder.ends_with("_branches"));
         assert!(!dirs.is_empty());
         for folder in dirs {
-            let opened = crate::backup::open(&backups, folder.file_name().unwrap().to_str().unwrap()).await.unwrap();
+            let opened = crate::backup::open_path(&folder, state.dir(), &|_| ()).await.unwrap();
             assert_lossless(&json(&folder.join("manifest.json")), &opened.kept.manifest);
-            crate::backup::verify_stored(&opened.kept).await.unwrap();
+            Repository::in_dir(&backups).verify(&opened.kept, &Identities::default()).await.unwrap();
         }
     }
 }

@@ -6,7 +6,6 @@
 //! `modules/etcd`.
 
 mod as_text;
-mod compat;
 pub(crate) mod escape;
 mod feature;
 mod fixes;
@@ -29,17 +28,17 @@ pub(crate) mod sensitive;
 mod shell;
 mod sizes;
 pub(crate) mod timestamp;
+mod verification;
 mod version;
 
 pub(crate) use as_text::stored_as_text;
-pub(crate) use compat::{renamed, renamed_methods};
 pub(crate) use feature::MissingFeature;
 pub(crate) use fixes::{
     ConstFix, Fix, FixStep, HostAction, Invocation, SpecEdit, TypedFixes, const_fix, fix, mention, quorate,
 };
 pub use go_duration::GoDuration;
+pub use hinted::Hinted;
 pub(crate) use hinted::one_line;
-pub use hinted::{Advised, Hinted};
 pub(crate) use histogram::Histogram;
 pub(crate) use identity::{Anchor, BranchId, ClusterIdentity};
 pub(crate) use ids::Hasher;
@@ -52,10 +51,11 @@ pub use paths::{absolute, is_below};
 pub(crate) use permission::{Access, KeyRange, Permission};
 pub(crate) use problem::Problem;
 pub(crate) use rule::rules;
-pub use rule::{Rule, RuleKind, as_advice};
+pub use rule::{Rule, RuleKind};
 pub use secrets::{HIDDEN, is_secret, without_secrets};
 pub use shell::{shell_word, shell_words};
-pub use sizes::{Age, AgeError, Bytes, Span, SpanError};
+pub use sizes::{Age, Bytes, Span, SpanError};
 pub(crate) use timestamp::Timestamp;
 pub use timestamp::whole_second;
+pub use verification::Verification;
 pub use version::{Minor, Version, VersionError};

@@ -51,6 +51,17 @@ impl Problem {
         if hints.is_empty() { self } else { self.fix(fix!(Fix::join(hints, "; "), "; then plan again")) }
     }
 
+    /// Returns the fixes of all problems, each once.
+    pub(crate) fn distinct_fixes(problems: &[Self]) -> Vec<Fix> {
+        let mut fixes = Vec::new();
+        for fix in problems.iter().flat_map(|problem| &problem.fixes) {
+            if !fixes.contains(fix) {
+                fixes.push(fix.clone());
+            }
+        }
+        fixes
+    }
+
     /// Returns its fixes as one.
     pub(crate) fn own_fix(&self) -> Option<Fix> {
         (!self.fixes.is_empty()).then(|| Fix::join(&self.fixes, "; "))

@@ -34,12 +34,6 @@ pub enum RuleKind {
     Doctor,
 }
 
-/// Converts a rule's fix to the style of an error hint: lowercase first letter and no final period.
-pub fn as_advice(fix: &str) -> String {
-    let mut letters = fix.trim_end_matches('.').chars();
-    letters.next().map(|first| first.to_lowercase().chain(letters).collect()).unwrap_or_default()
-}
-
 /// Defines an enum of rules together with their descriptions, so that every rule has one. Generates the enum, its
 /// `name()`, and the `RULES` table that `explain` uses.
 macro_rules! rules {
@@ -65,12 +59,9 @@ macro_rules! rules {
                 }
             }
 
-            /// Returns the default hint, for errors that have no hint of their own.
-            #[allow(dead_code, reason = "only the exported lists need it")]
-            pub fn advice(self) -> String {
-                self.fix().to_string()
-            }
 
+            /// Returns the fix for errors that have none of their own.
+            #[allow(dead_code, reason = "every error in a spec has its own")]
             pub(crate) fn fix(self) -> $crate::units::Fix {
                 let fix = match self {
                     $(Self::$variant => $crate::units::const_fix!($fix),)+

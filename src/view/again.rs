@@ -20,11 +20,6 @@ impl Again {
         shell_words(&self.words)
     }
 
-    /// Returns the command in backticks, for use inside a sentence.
-    pub fn inline(&self) -> String {
-        format!("`{}`{}", self.command(), self.hidden_options_note())
-    }
-
     /// Splits the words into the program with its `-chdir`, and the command with its arguments.
     fn parts(&self) -> (&[String], &[String]) {
         let name = self.words.iter().position(|word| !word.starts_with('-') && word != "quorate");
@@ -67,6 +62,7 @@ impl Again {
     }
 
     /// Adds this command's options to the backticked commands in a hint. Their existing options are kept.
+    #[cfg(test)]
     pub fn complete_hint(&self, advice: &str) -> String {
         self.complete(Fix::from_stored(advice)).to_string()
     }

@@ -212,7 +212,6 @@ mod tests {
     use insta::assert_snapshot;
 
     use super::*;
-    use crate::plan::rules;
     use crate::plan::testing::KNOWLEDGE;
 
     fn style() -> Style {
@@ -226,7 +225,8 @@ mod tests {
 
     #[test]
     fn a_rule_a_gate_a_hazard_an_option_and_a_rung() {
-        let rule = |name: &str| explain_text(Explained::Rule(rules::find(name).unwrap()), style());
+        let rule =
+            |name: &str| explain_text(Explained::Rule(all_rules().find(|rule| rule.name == name).unwrap()), style());
         let rung = KNOWLEDGE.rungs().iter().find(|rung| rung.fact.name == "3.1-3.2").unwrap();
         let all = [
             rule("binary-on-disk"),
@@ -241,7 +241,7 @@ mod tests {
     /// Every name in a plan, a refusal or a wait has a reason, a fix and a source.
     #[test]
     fn rules_gates_hazards_and_advisories_say_why_and_what_to_do() {
-        for rule in rules::RULES {
+        for rule in all_rules() {
             assert!(!rule.what.is_empty() && !rule.why.is_empty() && !rule.fix.is_empty(), "{}", rule.name);
         }
         for name in KNOWLEDGE.names() {

@@ -13,11 +13,7 @@ use crate::view::output::Output;
 pub const JSON_FORMAT: u32 = 1;
 
 /// Renders a plan with a summary of its changes.
-pub fn plan_json(plan: &Plan) -> Value {
-    rehearsed_plan_json(plan, None)
-}
-
-pub(crate) fn rehearsed_plan_json(plan: &Plan, rehearsal: Option<&crate::session::rehearse::Rehearsal>) -> Value {
+pub(crate) fn plan_json(plan: &Plan, rehearsal: Option<&crate::session::rehearse::Rehearsal>) -> Value {
     Output::Plan {
         rehearsal,
         cluster: &plan.cluster,

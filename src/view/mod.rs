@@ -6,7 +6,6 @@
 //! pipe, a lost terminal), it stops printing.
 
 mod again;
-mod compat;
 mod diagnostic;
 mod explain;
 pub(crate) mod fleet;
@@ -31,8 +30,11 @@ pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
 
+#[cfg(any(test, feature = "fuzz"))]
+pub use crate::units::escape::is_hidden;
+#[cfg(test)]
+pub use crate::units::whole_second;
 pub use again::Again;
-pub use compat::*;
 pub(crate) use diagnostic::with_spec_warnings;
 pub use diagnostic::{diagnostics_json, diagnostics_text};
 pub use explain::{Explained, all_rules, explain_json, explain_text, names_json, names_text};
@@ -44,43 +46,46 @@ pub(crate) use health::status::verbose_status_text;
 pub use health::status::{status_json, status_text};
 pub(crate) use import::ignored_variables_text;
 pub use import::{import_json, import_text};
-pub(crate) use json::rehearsed_plan_json;
-pub use json::{JSON_FORMAT, error_json, json_line, plan_json, refusals_json, stale_json};
+#[cfg(test)]
+pub use json::JSON_FORMAT;
+pub(crate) use json::plan_json;
+pub use json::{error_json, json_line, refusals_json, stale_json};
 pub use notes::{
-    applying_text, backup_json, changed_file_text, diff_text, question_text, report_failed_text, report_json,
-    report_text, saved_text, variable_text, version_json, version_text,
+    applying_text, backup_json, changed_file_text, diff_text, report_failed_text, report_json, report_text, saved_text,
+    variable_text, version_json, version_text,
 };
-pub(crate) use notes::{facts_text, question_text_for};
+pub(crate) use notes::{facts_text, question_text};
 pub use plans::choices::{choices_json, choices_text, nothing_json, nothing_text};
+pub use plans::diff::plan_text;
 pub(crate) use plans::diff::stage_text;
-pub use plans::diff::{plan_text, rung_text};
 pub use plans::graph::{GraphKind, plan_graph};
-pub use plans::markdown::plan_markdown;
+#[cfg(test)]
 pub use plans::plan::last_line;
 pub(crate) use plans::plan::verbose_plan_text;
-pub use plans::refusal::{error_text, more_about, refusals_text, ruled_error_text, stale_text};
+#[cfg(any(test, feature = "fuzz"))]
+pub use plans::refusal::error_text;
+pub use plans::refusal::refusals_text;
 pub(crate) use plans::refusal::{failure_text, later_refusals_text, stale_plan_text};
 pub(crate) use plans::stages::subject_name;
 pub use progress::abort_report::AbortReport;
 pub use progress::availability::CompletedRungs;
 pub use progress::logs::unexpected_text;
 pub use progress::reporter::{Clock, ProgressFormat, Reporter};
-pub use progress::summary::{RunSummary, summary_text};
+pub use progress::summary::RunSummary;
 pub use records::backups::backups_text;
-pub use records::history::{RunRecord, RunState, history_json, history_text, runs_json, runs_text};
+pub use records::history::{RunRecord, history_json, history_text, runs_json, runs_text};
 pub(crate) use records::maintenance::warnings_text;
 pub use records::maintenance::{
-    CleanReport, KeptBackup, Left, PruneReport, Verified, active_run_text, backup_list_json, backup_list_text,
-    clean_done_text, clean_json, clean_text, prune_json, prune_text, stale_lock_text, unlock_json, unlock_text,
-    verified_json, verified_text,
+    CleanReport, KeptBackup, Left, PruneReport, Verified, active_run_text, backup_list_text, clean_done_text,
+    clean_json, clean_text, prune_json, prune_text, stale_lock_text, unlock_json, unlock_text, verified_json,
+    verified_text,
 };
 pub(crate) use records::migrated::{migrated_json, migrated_text};
 pub use report::{ReportInput, ReportedBackup, report_html};
 pub use terminal::output::{Output, Terminal, TerminalKind};
-pub use terminal::page::{Color, NARROWEST, Style, USUAL_WIDTH, WIDEST};
+pub use terminal::page::{Color, Style};
 #[cfg(test)]
 pub(crate) use testing::strictness::accepted;
 
 pub use crate::session::BackupSummary;
-pub use crate::units::escape::{escape, escape_json, escape_lines, is_hidden};
-pub use crate::units::whole_second;
+pub use crate::units::escape::{escape_json, escape_lines};

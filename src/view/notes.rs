@@ -79,12 +79,7 @@ pub fn report_failed_text(why: &str, style: Style) -> String {
     page.finish()
 }
 
-/// The approval prompt. It does not end with a newline, so the answer is typed on the same line.
-pub fn question_text(question: &str, what: &str, style: Style) -> String {
-    question_text_for(question, what, "yes", style)
-}
-
-pub(crate) fn question_text_for(question: &str, what: &str, expected: &str, style: Style) -> String {
+pub(crate) fn question_text(question: &str, what: &str, expected: &str, style: Style) -> String {
     let mut page = Page::new(style);
     page.blank();
     page.text(0, Tone::Strong, question);

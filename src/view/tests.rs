@@ -107,7 +107,7 @@ fn color_adds_no_information() {
 #[test]
 fn plan_as_json_holds_the_plan() {
     let plan = fixtures::upgrade();
-    let json: serde_json::Value = serde_json::from_str(&json_line(&plan_json(&plan))).unwrap();
+    let json: serde_json::Value = serde_json::from_str(&json_line(&plan_json(&plan, None))).unwrap();
     assert_eq!(json["type"], "plan");
     assert_eq!(json["format"], JSON_FORMAT);
     assert_eq!(json["changes"], true);
@@ -136,13 +136,22 @@ fn a_stale_plan_lists_the_differences() {
         "m2: runs 3.2.32, the plan was made for 3.1.20".to_owned(),
         "the member list also has m4 (a1b20004)".to_owned(),
     ];
-    assert_snapshot!(at_all_widths(|style| stale_text(&differences, "`quorate plan -out=FILE`", style)));
+    assert_snapshot!(at_all_widths(|style| stale_plan_text(
+        &differences,
+        crate::units::quorate!("plan", "-out=FILE").into(),
+        style
+    )));
 }
 
 #[test]
 fn errors_say_what_to_do() {
     let todo = ["check that the directory exists".to_owned()];
-    assert_snapshot!(error_text("./prod: no such directory\ncannot read the spec", &todo, Style::plain(60)));
+    assert_snapshot!(error_text(
+        "./prod: no such directory\ncannot read the spec",
+        &todo.map(crate::units::Fix::from),
+        None,
+        Style::plain(60)
+    ));
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -246,7 +255,7 @@ fn reported_with(run: (Vec<Event>, Ending), progress_format: ProgressFormat, col
     for event in &run.0 {
         reporter.event(event);
     }
-    reporter.finish(&run.1);
+    reporter.finish(&run.1, |_| None);
     out.text()
 }
 
@@ -358,14 +367,14 @@ fn a_summary_lists_what_was_kept_and_where() {
         summary.add(event);
     }
     summary.end(&ending, Duration::from_millis(53_700));
-    assert_snapshot!(at_all_widths(|style| summary_text(&summary, style)));
+    assert_snapshot!(at_all_widths(|style| progress::summary::summary_text(&summary, false, None, style)));
 }
 
 #[test]
 fn a_paused_run_shows_how_to_continue() {
     let mut summary = RunSummary::new(&fixtures::paused_upgrade(), Again::default());
     summary.end(&Ending::Held { before: crate::plan::model::StepId(6) }, Duration::from_secs(40));
-    assert_snapshot!(summary_text(&summary, Style::plain(100)));
+    assert_snapshot!(progress::summary::summary_text(&summary, false, None, Style::plain(100)));
 }
 
 #[test]
@@ -392,7 +401,7 @@ fn a_reader_that_goes_away_does_not_stop_the_work() {
     for event in &events {
         reporter.event(event);
     }
-    let summary = reporter.finish(&ending).unwrap();
+    let summary = reporter.finish(&ending, |_| None).unwrap();
     assert!(output.is_closed());
     assert!(summary.steps.iter().all(|step| step.done));
 }

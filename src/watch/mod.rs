@@ -6,7 +6,6 @@
 //! The backup service shares its HTTP server.
 
 pub(crate) mod backups;
-mod compat;
 pub(crate) mod fleet;
 pub(crate) mod jobs;
 mod schedule;
@@ -22,7 +21,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use change::NotificationState;
-pub use compat::*;
 use send::Sender;
 use time::OffsetDateTime;
 use tokio::net::TcpListener;
@@ -34,9 +32,9 @@ pub use crate::drift::change;
 use crate::drift::latest::CHECK_TIMEOUT;
 pub use crate::drift::latest::{Counts, Last};
 use crate::drift::sweep::LastSweep;
+pub use crate::drift::trouble::Trouble;
 #[cfg(test)]
 pub use crate::drift::trouble::WatchRule;
-pub use crate::drift::trouble::{RULES, Trouble};
 use crate::spec::model::DriftPolicy;
 use crate::units::{ClusterName, Fix, Hinted, Span};
 use crate::view::health::metrics::MaintenanceMetrics;

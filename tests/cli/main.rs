@@ -9,8 +9,6 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
-use quorate::plan;
-
 #[path = "../docs/validate.rs"]
 mod validate;
 
@@ -42,8 +40,10 @@ cluster "test" {
 "#;
 
 /// An upgrade of the cluster `prod` from 3.1.20 to 3.2.32.
-fn upgrade_plan() -> plan::model::Plan {
-    plan::file::load(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/upgrade.plan")).unwrap()
+const SAVED_PLAN: &str = include_str!("upgrade.plan");
+
+fn saved_plan_json() -> serde_json::Value {
+    serde_json::from_str(SAVED_PLAN).unwrap()
 }
 
 struct TestDir(tempfile::TempDir);
@@ -59,7 +59,7 @@ impl TestDir {
 
     fn saved_plan(&self) -> PathBuf {
         let path = self.path().join("prod.plan");
-        plan::file::save(&upgrade_plan(), &path).unwrap();
+        std::fs::write(&path, SAVED_PLAN).unwrap();
         path
     }
 }
@@ -129,7 +129,7 @@ fn help_and_version_succeed() {
     assert_eq!(stdout(&run(&dir, &["-version"])), first_line);
     assert!(stdout(&run(&dir, &["version"])).starts_with(&format!("{first_line}etcd facts of 20")));
     let json: serde_json::Value = serde_json::from_slice(&run(&dir, &["version", "-json"]).stdout).unwrap();
-    assert_eq!((&json["type"], &json["plan_format"]), (&"version".into(), &plan::model::PLAN_FORMAT.into()));
+    assert_eq!((&json["type"], &json["plan_format"]), (&"version".into(), &saved_plan_json()["format"]));
 }
 
 /// A spec with an absent local member, which `fmt` would also reformat.
@@ -165,7 +165,7 @@ fn commands_exit_with_the_documented_codes() {
         assert_code(&run(&dir, args), code);
         covered.insert(u8::try_from(code).unwrap());
     }
-    let documented = quorate::cli::MEANINGS.iter().flat_map(|row| row.codes).copied().collect();
+    let documented = quorate::for_tests::MEANINGS.iter().flat_map(|row| row.codes).copied().collect();
     assert_eq!(covered, documented);
 }
 
@@ -296,7 +296,10 @@ fn escape_codes_in_arguments_are_escaped() {
         let output = run(&dir, args);
         assert_code(&output, 1);
         let text = stderr(&output);
-        assert!(text.contains("\\u{") && !text.chars().any(|c| c != '\n' && quorate::view::is_hidden(c)), "{text:?}");
+        assert!(
+            text.contains("\\u{") && !text.chars().any(|c| c != '\n' && quorate::for_tests::is_hidden(c)),
+            "{text:?}"
+        );
     }
 }
 

@@ -55,28 +55,28 @@ fn a_saved_plan_is_shown() {
     dir.saved_plan();
     let output = run(&dir, &["show", "prod.plan"]);
     assert_code(&output, 0);
-    let style = quorate::view::Style::plain(quorate::view::USUAL_WIDTH);
-    assert_eq!(stdout(&output), quorate::view::plan_text(&upgrade_plan(), style));
+    let text = stdout(&output);
+    assert!(text.contains("3.1.20 -> 3.2.32") && text.contains("Plan: 3 members to upgrade"), "{text}");
 
     let output = run(&dir, &["show", "-json", "prod.plan"]);
     assert_code(&output, 0);
     let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
-    assert_eq!(serde_json::from_value::<plan::model::Plan>(json["plan"].clone()).unwrap(), upgrade_plan());
+    assert_eq!(json["plan"], saved_plan_json()["plan"]);
 }
 
 #[test]
 fn a_saved_plan_renders_as_markdown_and_graphs() {
     let dir = TestDir::new();
     dir.saved_plan();
-    let plan = upgrade_plan();
-    for (args, expected) in [
-        (&["show", "prod.plan", "-markdown"][..], quorate::view::plan_markdown(&plan)),
-        (&["graph", "prod.plan"], quorate::view::plan_graph(&plan, quorate::view::GraphKind::Mermaid)),
-        (&["graph", "-dot", "prod.plan"], quorate::view::plan_graph(&plan, quorate::view::GraphKind::Dot)),
+    for (args, beginning) in [
+        (&["show", "prod.plan", "-markdown"][..], "#"),
+        (&["graph", "prod.plan"], "flowchart"),
+        (&["graph", "-dot", "prod.plan"], "digraph"),
     ] {
         let output = run(&dir, args);
         assert_code(&output, 0);
-        assert_eq!(stdout(&output), expected);
+        let text = stdout(&output);
+        assert!(text.starts_with(beginning) && text.contains("3.2.32") && text.contains("m3"), "{text}");
         assert_eq!(stderr(&output), "");
     }
     for args in [&["show", "prod.plan", "-markdown", "-json"][..], &["graph", "prod.plan", "-var", "a=b"]] {

@@ -44,7 +44,6 @@ fn runs_are_listed_without_variable_values() {
 
 #[test]
 fn the_report_of_a_run_is_one_private_file() {
-    use quorate::execute::journal::{Ending, Entry};
     use std::fs;
     use std::os::unix::fs::PermissionsExt as _;
     let dir = TestDir::new();
@@ -65,20 +64,30 @@ fn the_report_of_a_run_is_one_private_file() {
     assert!(stderr(&output).contains("no runs have been recorded yet"), "{}", stderr(&output));
 
     assert!(!dir.path().join(".quorate").exists(), "a read-only command creates nothing");
-    let state = quorate::state::State::at(&dir.path().join(".quorate"));
-    let plan = upgrade_plan();
-    let stored = state.begin_run_as("20260102T150405Z-7f3a", &plan).unwrap();
-    let mut journal = stored.journal().unwrap();
-    let run_id = stored.id.clone();
-    let cluster = "prod".to_owned();
-    let who = "alice".to_owned();
-    let controller = "ops1".to_owned();
-    journal.append(Entry::RunStarted { run: run_id, cluster, plan: plan.digest(), who, controller, pid: 1 }).unwrap();
-    journal.append(Entry::RunEnded { ending: Ending::Succeeded }).unwrap();
+    let run_dir = dir.path().join(".quorate/runs/20260102T150405Z-7f3a");
+    fs::create_dir_all(&run_dir).unwrap();
+    let saved = saved_plan_json();
+    fs::write(run_dir.join("plan.json"), saved["plan"].to_string()).unwrap();
+    let started = serde_json::json!({
+        "format": 1, "seq": 1, "at": "2026-01-02T15:04:05.000Z", "entry": "run-started", "run": "20260102T150405Z-7f3a",
+        "cluster": "prod", "plan": saved["sha256"], "who": "alice", "controller": "ops1", "pid": 1,
+    });
+    let ended = serde_json::json!({
+        "format": 1, "seq": 2, "at": "2026-01-02T15:04:06.000Z", "entry": "run-ended", "ending": { "ending": "succeeded" },
+    });
+    fs::write(
+        run_dir.join("journal.jsonl"),
+        format!(
+            "{started}
+{ended}
+"
+        ),
+    )
+    .unwrap();
     for args in [&["report"][..], &["report", "20260102T150405Z-7f3a"]] {
         let output = run(&dir, args);
         assert_code(&output, 0);
-        let path = stored.dir.join("report.html");
+        let path = run_dir.join("report.html");
         assert!(stdout(&output).contains("report.html"), "{}", stdout(&output));
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
         let html = fs::read_to_string(&path).unwrap();
@@ -90,7 +99,7 @@ fn the_report_of_a_run_is_one_private_file() {
     let json: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     let size = fs::metadata(dir.path().join("r.html")).unwrap().len();
     assert_eq!((&json["type"], &json["path"], &json["bytes"]), (&"report".into(), &"r.html".into(), &size.into()));
-    assert!(!stored.dir.join("report.html").exists());
+    assert!(!run_dir.join("report.html").exists());
     for (args, word) in [(&["report", "nothing"][..], "does not exist"), (&["report", "-out=."], "a directory")] {
         let output = run(&dir, args);
         assert_code(&output, 1);

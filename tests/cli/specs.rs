@@ -83,7 +83,7 @@ fn a_spec_with_escape_codes_is_quoted_without_them() {
     for args in [&["validate"][..], &["validate", "-json"], &["fmt", "-check"]] {
         let output = run(&dir, args);
         let text = stdout(&output) + &stderr(&output);
-        assert!(!text.chars().any(|c| c != '\n' && quorate::view::is_hidden(c)), "{text:?}");
+        assert!(!text.chars().any(|c| c != '\n' && quorate::for_tests::is_hidden(c)), "{text:?}");
     }
     assert_code(&run(&dir, &["validate"]), 1);
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use quorate::spec::{Inputs, load};
+use quorate::for_tests::describe_first_cluster;
 
 use crate::pages::root;
 
@@ -43,9 +43,9 @@ fn declared(block: &str) -> String {
     let member = if block.starts_with("member") { "" } else { "  member \"m1\" { address = \"10.0.0.11\" }\n" };
     let spec = format!("cluster \"prod\" {{\n  version = \"3.5.33\"\n{member}  {block}\n}}\n");
     fs::write(dir.path().join("cluster.hcl"), &spec).unwrap();
-    let loaded = load(dir.path(), &Inputs::default()).unwrap_or_else(|error| panic!("{error}\n{spec}"));
+    let cluster = describe_first_cluster(dir.path()).unwrap_or_else(|error| panic!("{error}\n{spec}"));
     // Make the paths independent of the temporary directory.
-    format!("{:?}", loaded.spec.clusters[0]).replace(dir.path().to_str().unwrap(), ".")
+    cluster.replace(dir.path().to_str().unwrap(), ".")
 }
 
 #[test]

@@ -83,7 +83,7 @@ fn is_only_named(code: &Code, error: &clap::Error) -> bool {
 fn problem(line: &str) -> Option<clap::Error> {
     let filled = words(line).into_iter().map(|word| if word == "ID" { "cdf818194e3a8c32".to_owned() } else { word });
     let words: Vec<OsString> = filled.map(OsString::from).collect();
-    let parsed = quorate::cli::definition().try_get_matches_from(quorate::cli::with_double_dashes(words));
+    let parsed = quorate::for_tests::definition().try_get_matches_from(quorate::for_tests::with_double_dashes(words));
     parsed.err().filter(clap::Error::use_stderr)
 }
 

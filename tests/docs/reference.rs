@@ -7,10 +7,7 @@
 use std::fmt::Write as _;
 use std::fs;
 
-use quorate::cli::{MEANINGS, definition, examples_of};
-use quorate::knowledge::{FactKind, Knowledge};
-use quorate::units::RuleKind;
-use quorate::view::all_rules;
+use quorate::for_tests::{KnownName, MEANINGS, RuleKind, all_rules, definition, examples_of, known_names};
 
 use crate::pages::root;
 
@@ -188,16 +185,13 @@ fn rules() -> String {
         }
         page.push('\n');
     }
-    let knowledge = Knowledge::load(None).unwrap();
     page.push_str(
         "## etcd facts\n\nThe facts that decisions are based on, from [`modules/etcd`](knowledge.md).\n\n| name | \
          kind | description |\n|---|---|---|\n",
     );
-    for name in knowledge.names() {
-        let Some(found) = knowledge.explain(name).filter(|found| found.kind != FactKind::Option) else { continue };
-        let Some(fact) = found.fact else { continue };
-        let kind = serde_json::to_value(found.kind).unwrap();
-        let _ = writeln!(page, "| `{name}` | {} | {} |", kind.as_str().unwrap_or_default(), cell(&fact.what));
+    for KnownName { name, fact } in known_names() {
+        let Some((kind, what)) = fact else { continue };
+        let _ = writeln!(page, "| `{name}` | {kind} | {} |", cell(&what));
     }
     page
 }

@@ -139,8 +139,8 @@ fn documented_facts_exist_in_the_knowledge() {
                 code.text.parse().unwrap_or_else(|error| panic!("{}: {error}", page.name));
             for block in body.blocks() {
                 let label = block.labels.first().unwrap().as_str();
-                let knowledge = quorate::knowledge::Knowledge::load(None).unwrap();
-                assert!(knowledge.explain(label).is_some(), "{}:{}: unknown fact {label}", page.name, code.line);
+                let is_known = quorate::for_tests::known_names().iter().any(|known| known.name == label);
+                assert!(is_known, "{}:{}: unknown fact {label}", page.name, code.line);
                 checked += 1;
             }
         }

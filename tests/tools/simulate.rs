@@ -17,7 +17,7 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
-use quorate::sim::{Mutation, Report, Trial, Work};
+use quorate::for_tests::{Mutation, Report, Trial, Work};
 
 /// The command-line options.
 struct Options {

@@ -8,7 +8,6 @@ use time::format_description::well_known::Rfc3339;
 use time::{OffsetDateTime, UtcOffset};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::additions::{Additions, Compression};
 use super::damage::{self, Stamp};
 use super::directory::{self, BRANCH_FOLDER, LOG_FOLDER};
 use super::limits::{self, MAX_DATA_SIZE, MAX_RECORD_SIZE, MAX_SETUP_SIZE};
@@ -37,7 +36,6 @@ const MAX_CHECKSUM_FILE_SIZE: u64 = 200;
 /// What a backup contains and how it was verified.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
-#[allow(private_interfaces, reason = "a private field would stop other crates from using `..other`")]
 pub struct Manifest {
     pub format: u32,
     /// The ID of the run that took the backup, which is also the name of its directory.
@@ -47,7 +45,6 @@ pub struct Manifest {
     pub cluster_id: ClusterId,
     /// What was known of the cluster when the backup was taken. Earlier releases did not record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[doc(hidden)]
     pub identity: Option<IdentityRecord>,
     /// The member that the backup was taken from.
     pub member: MemberName,
@@ -61,7 +58,6 @@ pub struct Manifest {
     pub before: Option<Version>,
     /// A run took it before its first change, as opposed to `backup`. Earlier releases recorded only `before`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[doc(hidden)]
     pub precedes_change: bool,
     /// When the backup was taken, as RFC 3339 in UTC.
     pub taken_at: String,
@@ -75,10 +71,20 @@ pub struct Manifest {
     /// Set if the files are encrypted. `v3` and `v2` then describe the plaintext.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encryption: Option<Encryption>,
-    #[serde(flatten, deserialize_with = "Additions::deserialize_flattened")]
-    #[cfg_attr(test, schemars(with = "Additions"))]
-    #[doc(hidden)]
-    pub setup: Option<Additions>,
+    /// How the members ran. Earlier releases did not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub setup: Option<SetupFiles>,
+    /// Set if the snapshot is compressed. `v3` then describes what it unpacks to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub compression: Option<Compression>,
+}
+
+/// The snapshot as compressed with zstd, before any encryption. Its name has the suffix `.zst`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "BackupCompression"))]
+pub struct Compression {
+    pub size: Bytes,
+    pub sha256: Sha256,
 }
 
 /// How a backup is encrypted with age. Each file's name has the suffix `.age`.
@@ -212,22 +218,14 @@ impl Manifest {
         !self.precedes_change && self.before.is_none()
     }
 
-    pub(crate) fn setup_files(&self) -> Option<&SetupFiles> {
-        self.setup.as_ref()?.setup.as_ref()
-    }
-
-    pub(crate) fn compression(&self) -> Option<Compression> {
-        self.setup.as_ref()?.compression
-    }
-
     pub(in crate::backup) fn set_compression(&mut self, compression: Option<Compression>) {
         self.format = if compression.is_some() { COMPRESSED_FORMAT } else { Self::FORMAT };
-        self.setup = Additions { compression, ..self.setup.take().unwrap_or_default() }.unless_empty();
+        self.compression = compression;
     }
 
     /// Whether other programs can use the backup's files as they are.
     pub(in crate::backup) fn is_plain(&self) -> bool {
-        self.encryption.is_none() && self.compression().is_none()
+        self.encryption.is_none() && self.compression.is_none()
     }
 
     /// Returns the manifest of a decrypted and unpacked copy.
@@ -253,7 +251,7 @@ impl Manifest {
             size: content.size,
             sha256: content.sha256,
             has_trailer: true,
-            compression: self.compression(),
+            compression: self.compression,
             encrypted: v3,
         });
         let v2 = self.v2.as_ref().map(|content| Part {
@@ -325,8 +323,8 @@ impl Manifest {
         for part in self.parts() {
             sizes.push((part.size.max(part.stored_size()), MAX_DATA_SIZE));
         }
-        sizes.extend(self.compression().map(|file| (file.size, MAX_DATA_SIZE)));
-        if let Some(setup) = self.setup_files() {
+        sizes.extend(self.compression.map(|file| (file.size, MAX_DATA_SIZE)));
+        if let Some(setup) = self.setup.as_ref() {
             sizes.push((setup.public.size, MAX_SETUP_SIZE));
             sizes.extend(setup.encrypted.as_ref().map(|file| (file.size, MAX_SETUP_SIZE)));
         }
@@ -527,7 +525,7 @@ pub(in crate::backup) fn rfc3339(now: OffsetDateTime) -> String {
 mod tests {
     use std::collections::BTreeMap;
 
-    use super::super::surplus::{decide_pruning, prune};
+    use super::super::surplus::decide_pruning;
     use super::*;
     use crate::units::Hinted;
 
@@ -553,6 +551,7 @@ mod tests {
             checks: vec![Check { what: "hash".to_owned(), result: "as sent".to_owned() }],
             encryption: None,
             setup: None,
+            compression: None,
             identity: None,
         }
     }
@@ -571,7 +570,7 @@ mod tests {
             let taken_at = format!("2026-11-21T0{hour}:00:00Z");
             put(root.path(), &Manifest { cluster_id: ClusterId(cluster), ..manifest(id, "prod", &taken_at) }).await;
         }
-        assert_eq!(prune(root.path(), &"prod".parse().unwrap(), 1, &BTreeMap::new()).unwrap(), ["b"]);
+        assert_eq!(prune(root.path(), &"prod".parse().unwrap(), 1, &BTreeMap::new()), ["b"]);
     }
 
     #[tokio::test]
@@ -585,12 +584,12 @@ mod tests {
         std::fs::write(root.path().join("e/manifest.json"), "{\"format\":").unwrap();
         let prod = "prod".parse().unwrap();
         let none = BTreeMap::new();
-        assert_eq!(prune(root.path(), &prod, 2, &none).unwrap(), ["a"]);
+        assert_eq!(prune(root.path(), &prod, 2, &none), ["a"]);
         let listing = list(root.path()).unwrap();
         let left: Vec<_> = listing.complete.iter().map(|backup| backup.manifest.id.as_str()).collect();
         assert_eq!(left, ["b", "c", "d"]);
         assert_eq!(listing.broken.len(), 2, "broken backups are neither counted nor removed");
-        assert_eq!(prune(root.path(), &prod, 0, &none).unwrap(), ["b"], "the newest backup is always kept");
+        assert_eq!(prune(root.path(), &prod, 0, &none), ["b"], "the newest backup is always kept");
         assert_eq!(find(root.path(), "c").unwrap().unwrap().manifest.cluster.as_str(), "test");
         assert!(find(root.path(), "a").unwrap().is_none());
         assert!(root.path().join("d/manifest.json").exists() && root.path().join("e").exists());
@@ -611,7 +610,7 @@ mod tests {
         let listing = list(root.path()).unwrap();
         assert!(listing.complete.is_empty());
         assert!(listing.broken[0].error.to_string().contains("it was changed after it was written"), "{listing:?}");
-        let message = find_in(root.path(), "a").unwrap_err().advised().pack();
+        let message = find_in(root.path(), "a").unwrap_err().with_fixes();
         assert!(
             message.contains("it was changed after it was written") && message.contains("use another backup"),
             "{message}"
@@ -699,8 +698,8 @@ mod tests {
                 ("e", "one of the newest 1 with its cluster ID")
             ]
         );
-        assert_eq!(prune(root.path(), &prod, 1, &needed).unwrap(), ["b", "d"]);
-        assert!(prune(root.path(), &prod, 1, &needed).unwrap().is_empty());
+        assert_eq!(prune(root.path(), &prod, 1, &needed), ["b", "d"]);
+        assert!(prune(root.path(), &prod, 1, &needed).is_empty());
     }
 
     /// A multi-version upgrade takes a backup before each rung, which is more than `keep`.
@@ -724,6 +723,13 @@ mod tests {
         let removed: Vec<_> = pruning.remove.iter().map(|backup| backup.manifest.id.as_str()).collect();
         assert_eq!(removed, ["a", "b"]);
         assert_eq!(pruning.keep[0].1, "the newest of etcd 3.4, kept for 30 days");
+    }
+
+    fn prune(dir: &Path, cluster: &ClusterName, keep: u32, needed: &BTreeMap<String, String>) -> Vec<String> {
+        let surplus = decide_pruning(list(dir).unwrap(), cluster, keep, needed).remove;
+        let ids: Vec<String> = surplus.into_iter().map(|backup| backup.manifest.id).collect();
+        ids.iter().for_each(|id| crate::backup::formats::directory::remove(dir, id).unwrap());
+        ids
     }
 
     #[test]

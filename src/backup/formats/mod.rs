@@ -1,6 +1,5 @@
 //! The files of a backup, and what they say.
 
-pub(super) mod additions;
 pub(super) mod archive;
 pub(super) mod checksum;
 pub(super) mod damage;

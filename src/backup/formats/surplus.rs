@@ -1,15 +1,12 @@
 //! Decides which backups exceed the number to keep, and removes them from a directory.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 use std::time::Duration;
 
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::directory;
-use super::manifest::{Listing, StoredBackup, list};
-use crate::backup::error::BackupError;
+use super::manifest::{Listing, StoredBackup};
 use crate::spec::model::Verify;
 use crate::units::{ClusterId, ClusterName, Minor};
 
@@ -80,19 +77,4 @@ pub fn decide_pruning(
     pruning.keep.reverse();
     pruning.remove.reverse();
     pruning
-}
-
-/// Removes the backups that [`decide_pruning`] selects, and returns their IDs.
-pub fn prune(
-    dir: &Path,
-    cluster: &ClusterName,
-    keep: u32,
-    needed: &BTreeMap<String, String>,
-) -> Result<Vec<String>, BackupError> {
-    let mut removed = Vec::new();
-    for backup in decide_pruning(list(dir)?, cluster, keep, needed).remove {
-        directory::remove(dir, &backup.manifest.id)?;
-        removed.push(backup.manifest.id);
-    }
-    Ok(removed)
 }

@@ -64,12 +64,7 @@ pub(crate) enum ExamineBy {
     },
 }
 
-/// Runs a test restore of the backup in `scratch`.
-pub async fn examine(opened: &Opened, tools: &Tools<'_>, scratch: &Path) -> Result<Examined, BackupError> {
-    examine_by(ExamineBy::Keys, opened, tools, scratch).await
-}
-
-pub(crate) async fn examine_by(
+pub(crate) async fn examine(
     by: ExamineBy,
     opened: &Opened,
     tools: &Tools<'_>,

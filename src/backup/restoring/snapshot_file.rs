@@ -116,6 +116,7 @@ async fn describe(path: &Path, snapshot: BackupFile, sha256: Sha256, origin: Ori
         checks: Vec::new(),
         encryption: None,
         setup: None,
+        compression: None,
         identity: None,
     };
     let kept = StoredBackup { path: path.to_owned(), manifest };
@@ -172,7 +173,7 @@ mod tests {
             (sealed(only_magic), "format version 2"),
         ] {
             std::fs::write(&path, content).unwrap();
-            let error = crate::backup::open(dir.path(), path.to_str().unwrap()).await.unwrap_err().advised().pack();
+            let error = crate::backup::open_path(&path, dir.path(), &|_| ()).await.unwrap_err().with_fixes();
             assert!(error.contains(cause) && error.contains("etcdctl snapshot save"), "{error}");
         }
     }

@@ -142,7 +142,7 @@ pub(in crate::backup) struct BackupCopy<'a> {
 impl BackupCopy<'_> {
     /// Returns the copy's manifest. `snapshot` is that file, if it has been written already.
     pub fn write(&self, to: &dyn Folder, mut snapshot: Option<WrittenPart>) -> Result<Manifest, BackupError> {
-        if let Some(setup) = self.manifest.setup_files() {
+        if let Some(setup) = self.manifest.setup.as_ref() {
             for (name, bytes) in setup.contents(self.from)? {
                 to.write(name, bytes)?;
             }

@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::folder::interface::{Folder, Sink, stream_error};
 use crate::backup::error::BackupError;
-use crate::backup::formats::additions::Compression;
-use crate::backup::formats::manifest::{EncryptedFile, Encryption, Manifest, SNAPSHOT, stored_name};
+use crate::backup::formats::manifest::{Compression, EncryptedFile, Encryption, Manifest, SNAPSHOT, stored_name};
 use crate::crypto::Encryptor;
 use crate::spec::model::BackupPolicy;
 use crate::units::{Bytes, Hasher};

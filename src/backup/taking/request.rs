@@ -1,6 +1,5 @@
 //! What a backup is taken from, with which tools, and how far it is.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
@@ -18,10 +17,6 @@ pub struct Request<'a> {
     pub id: &'a str,
     /// The backup directory on the controller.
     pub dir: &'a Path,
-    /// How many complete backups of this cluster to keep, including this one.
-    pub keep: u32,
-    /// Backups that are kept beyond that because a run may still need them, with the reasons.
-    pub needed: &'a BTreeMap<String, String>,
     /// The run's target version, if the run changes the cluster after this backup.
     pub before: Option<&'a Version>,
     pub verify: Verify,

@@ -1,6 +1,6 @@
 //! Takes one backup from start to finish.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Instant;
 
 use super::programs::Release;
@@ -9,13 +9,11 @@ use super::v2::{self, TakeOutcome};
 use super::v3;
 use super::v3_compare::LiveMember;
 use crate::backup::error::BackupError;
-use crate::backup::formats::additions::Additions;
 use crate::backup::formats::directory::PartDir;
 use crate::backup::formats::manifest::{
     self, Check, Manifest, SNAPSHOT, StoredBackup, V2_ARCHIVE, V2Content, V3Content, rfc3339,
 };
 use crate::backup::formats::setup_files::SetupFiles;
-use crate::backup::formats::surplus;
 use crate::backup::stores::arriving::Arrival;
 use crate::backup::stores::folder::LocalFolder;
 use crate::backup::stores::signed;
@@ -28,17 +26,6 @@ use crate::units::{MemberId, RaftIndex};
 
 /// How many times a backup is attempted if the cluster changes in a way that makes the comparison impossible.
 const ATTEMPTS: u32 = 3;
-
-/// A backup that was taken and has passed its checks.
-#[derive(Debug)]
-pub struct Taken {
-    pub path: PathBuf,
-    pub manifest: Manifest,
-    /// The IDs of the older backups that were removed.
-    pub pruned: Vec<String>,
-    /// Why older backups could not be removed. The new one is still valid.
-    pub prune_problem: Option<BackupError>,
-}
 
 /// What a backup records besides the data.
 #[derive(Default)]
@@ -114,23 +101,7 @@ impl HiddenBackup {
 }
 
 /// Takes one backup. On error, nothing is left behind.
-pub async fn take(request: &Request<'_>) -> Result<Taken, BackupError> {
-    let backup = take_hidden(request, None, Circumstances::default()).await?.keep()?;
-    Ok(Taken::new(backup, surplus::prune(request.dir, request.cluster, request.keep, request.needed)))
-}
-
-impl Taken {
-    pub(in crate::backup) fn new(
-        StoredBackup { path, manifest }: StoredBackup,
-        pruned: Result<Vec<String>, BackupError>,
-    ) -> Self {
-        match pruned {
-            Ok(pruned) => Self { path, manifest, pruned, prune_problem: None },
-            Err(problem) => Self { path, manifest, pruned: Vec::new(), prune_problem: Some(problem) },
-        }
-    }
-}
-
+///
 /// Compares the test restore with `follower`, which spares the source the reads.
 pub(in crate::backup) async fn take_hidden(
     request: &Request<'_>,
@@ -146,7 +117,7 @@ pub(in crate::backup) async fn take_hidden(
     };
     let attempt = Attempt { request, follower, release: release.as_ref(), dir: part.path(), arrival: arrival.as_ref() };
     let parts = collect(attempt).await?;
-    let setup = Additions::of_setup(write_setup(part.path(), &setup, recipients, parts.users)?);
+    let setup = write_setup(part.path(), &setup, recipients, parts.users)?;
     let manifest = Manifest {
         format: Manifest::FORMAT,
         id: request.id.to_owned(),
@@ -169,6 +140,7 @@ pub(in crate::backup) async fn take_hidden(
         checks: parts.checks,
         encryption: None,
         setup,
+        compression: None,
     };
     manifest.write(part.path()).await?;
     Ok(HiddenBackup { part, manifest })

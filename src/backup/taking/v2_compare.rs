@@ -235,8 +235,6 @@ fn missing(key: &V2Key, found: Option<&V2Key>, horizon: u64) -> String {
     }
 }
 
-crate::units::renamed!(self: RestoredCounts as Held, verify_restored as holds);
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;

@@ -51,7 +51,7 @@ async fn invalid_requests_are_refused_and_leave_nothing() {
     fixture.release_dir = fake;
     let error = fixture.take("b1", |_| {}).await.unwrap_err();
     assert!(matches!(&error, BackupError::CannotRun { .. }), "{error}");
-    assert!(error.advised().pack().contains("verify = \"hash\""), "{error}");
+    assert!(error.with_fixes().contains("verify = \"hash\""), "{error}");
     fixture.release_dir = live;
     let error = fixture.take("b1", |_| {}).await.unwrap_err();
     assert!(matches!(&error, BackupError::WrongRelease { .. }), "{error}");

@@ -25,7 +25,7 @@ use crate::session::{Session, SpecCheck};
 use crate::state::plan_file::{self, Saved};
 use crate::units::{MemberName, Minor};
 use crate::view::rehearsal::with_verdict;
-use crate::view::{applying_text, rehearsed_plan_json};
+use crate::view::{applying_text, plan_json};
 
 /// Create or update the cluster, or apply a saved plan.
 #[derive(Debug, Args)]
@@ -133,7 +133,7 @@ fn apply_saved(mut plan: Plan, path: &Path, args: &ApplyArgs, context: &Context)
     let applied = runtime()?.block_on(async {
         let latest = latest_of_saved([&plan]).next().flatten();
         context.screen.print(
-            || rehearsed_plan_json(&plan, latest.as_ref()),
+            || plan_json(&plan, latest.as_ref()),
             |style| applying_text(&with_verdict(&plan, latest.as_ref()), path, style),
         );
         let mut session = match args.check_spec {

@@ -19,7 +19,7 @@ use crate::view::{CleanReport, Left, clean_done_text, clean_json, clean_text};
 #[derive(Debug, Args)]
 pub(in crate::cli) struct CleanArgs {
     /// Also remove what a rollback needs, and the data from before the last restore or move.
-    #[arg(long, alias = "all")]
+    #[arg(long)]
     include_rollback: bool,
     /// Show what would be removed, without removing it.
     #[arg(long)]

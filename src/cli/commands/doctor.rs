@@ -42,7 +42,7 @@ pub(in crate::cli) struct DoctorArgs {
     #[arg(long)]
     verbose: bool,
     /// A file with a private age key that decrypts the backup. Can be repeated.
-    #[arg(long, alias = "identity", value_name = "FILE", requires = "backup")]
+    #[arg(long, value_name = "FILE", requires = "backup")]
     age_key: Vec<PathBuf>,
     #[command(flatten)]
     trust: TrustOptions,

@@ -28,7 +28,7 @@ pub(in crate::cli) struct RehearseArgs {
     #[arg(long, value_name = "BACKUP")]
     backup: Option<String>,
     /// A file with a private age key that decrypts the backup. Can be repeated.
-    #[arg(long, alias = "identity", value_name = "FILE", requires = "backup")]
+    #[arg(long, value_name = "FILE", requires = "backup")]
     age_key: Vec<PathBuf>,
     #[command(flatten)]
     trust: TrustOptions,

@@ -33,7 +33,7 @@ pub(in crate::cli) struct RestoreArgs {
     #[arg(long, requires = "keys", conflicts_with_all = ["bump_revision", "from_scratch"])]
     overwrite: bool,
     /// A file with a private age key that decrypts the backup. Can be repeated.
-    #[arg(long, alias = "identity", value_name = "FILE")]
+    #[arg(long, value_name = "FILE")]
     age_key: Vec<PathBuf>,
     #[command(flatten)]
     trust: TrustOptions,
@@ -45,7 +45,7 @@ pub(in crate::cli) struct RestoreArgs {
     #[arg(long, conflicts_with = "keys")]
     without_leased_keys: bool,
     /// Start from scratch, ignoring an earlier restore or rollback. Its data is also moved aside.
-    #[arg(long, alias = "anew", conflicts_with = "keys")]
+    #[arg(long, conflicts_with = "keys")]
     from_scratch: bool,
     /// Build a separate cluster on empty hosts, as for a drill. The source and its store are only read.
     #[arg(long, conflicts_with_all = ["keys", "from_hosts"])]

@@ -12,7 +12,7 @@ use crate::cli::fleet;
 use crate::plan::model::Plan;
 use crate::session::rehearse::latest_of_saved;
 use crate::state::plan_file::{self, Saved};
-use crate::view::plans::markdown::rehearsed_plan_markdown;
+use crate::view::plans::markdown::plan_markdown;
 
 /// Show a saved plan.
 #[derive(Debug, Args)]
@@ -44,7 +44,7 @@ impl Command for ShowArgs {
             Saved::One(plan) => {
                 let latest = latest_of_saved(Some(&*plan).filter(is_local)).next().flatten();
                 screen.out.write(&match self.markdown {
-                    true => rehearsed_plan_markdown(&plan, latest.as_ref()),
+                    true => plan_markdown(&plan, latest.as_ref()),
                     false => screen.render_plan(&plan, latest.as_ref()),
                 });
             }

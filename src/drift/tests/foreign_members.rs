@@ -3,7 +3,7 @@
 use crate::drift::status::{Quorum, Role, Status};
 use crate::drift::tests::{scenario, status_of};
 use crate::drift::{Check, Outcome};
-use crate::facts::inventory::Alarm;
+use crate::facts::inventory::{Alarm, IllHealth};
 use crate::plan::tests::builders::*;
 use crate::units::{ClusterId, MemberId, Revision};
 use crate::view::{Style, status_text};
@@ -141,7 +141,8 @@ fn an_unreachable_member_is_not_assumed_dead() {
     let text = status_text(&status, Style::plain(100));
     assert!(text.starts_with("Cluster prod is degraded: "), "{text}");
     assert!(!checks(&status).contains(&Check::OneLeader), "{text}");
-    let partitioned = hosts_gone.every_etcd(|etcd| (etcd.leader, etcd.unhealthy) = (None, Some("false".to_owned())));
+    let partitioned = hosts_gone
+        .every_etcd(|etcd| (etcd.leader, etcd.unhealthy) = (None, Some(IllHealth::Reported("false".to_owned()))));
     assert_eq!(status_of(&partitioned).quorum.unwrap().held, Some(false));
 }
 

@@ -291,7 +291,7 @@ async fn v2_password_is_sent_only_after_a_401() {
     for (client, words) in [(with("other"), "denied to user \"root\""), (client(port, None), "a client without a user")]
     {
         for error in [client.v2_count().await.unwrap_err(), client.v2_barrier().await.unwrap_err()] {
-            let text = error.advised().pack();
+            let text = error.with_fixes();
             assert!(matches!(&error, EtcdError::Denied { .. }) && text.contains(words), "{text}");
         }
     }

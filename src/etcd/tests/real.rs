@@ -32,7 +32,7 @@ async fn speaks_v2(version: &str) {
     assert_eq!(listed.members[0].client_urls, [format!("http://127.0.0.1:{}", member.setup.client_port)]);
 
     let tree = client.v2_tree(Consistency::Linearizable).await.unwrap();
-    assert_eq!((tree.keys(), tree.directories()), (50, 1));
+    assert_eq!((tree.keys(), tree.nodes.len()), (50, 51));
     let digest = client.v2_digest().await.unwrap();
     assert_eq!(client.v2_digest().await.unwrap(), digest);
     // A hidden key is not listed, so it changes nothing.

@@ -76,7 +76,7 @@ fn to(port: u16, access: TlsAccess) -> Client {
 async fn fault(client: &Client) -> String {
     match client.version().await {
         Err(error @ EtcdError::Tls { .. }) => {
-            let text = error.advised().pack();
+            let text = error.with_fixes();
             assert!(text.contains("m1 (test)") && text.contains("\n  do: "), "{text}");
             text
         }

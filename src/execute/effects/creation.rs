@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use super::NONE_CAME_UP;
 use crate::clock::Clock;
 use crate::erased::join_all;
 use crate::execute::effects::{Performer, done, member, stale_voters};
@@ -54,7 +53,7 @@ impl Performer<'_> {
             }
         }
         let cause = (deaths.len() == members.len()).then_some(FailureCause::AllMembersExited);
-        let none = if cause.is_some() { NONE_CAME_UP } else { "" };
+        let none = if cause.is_some() { "no member came up: " } else { "" };
         match deaths.into_iter().next() {
             Some((name, death)) => {
                 let reason = one_line(&format!("{none}{}", member::describe_death(name, &death)));

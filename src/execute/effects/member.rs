@@ -412,19 +412,6 @@ pub(in crate::execute) fn with_fatal_message(text: String, log: &[String]) -> St
     fatal_message(log).map_or_else(|| text.clone(), |fatal| format!("{text}: {fatal}"))
 }
 
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::LEADER_TRANSFER_TIMEOUT as HAND_OVER_BOUND;
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::copy_timeout as copy_bound;
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::describe_death as obituary;
-#[doc(hidden)]
-#[deprecated = "renamed"]
-pub use self::refuse_if_unexpected_version as runs_another;
-
 #[cfg(test)]
 mod tests {
     use super::*;

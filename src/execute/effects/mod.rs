@@ -53,9 +53,6 @@ use crate::runtime::{PreflightOutcome, PreparedSwap};
 use crate::state::stamp_of;
 use crate::units::{Bytes, Hinted, MemberName, Version, one_line};
 
-/// The prefix of the error when all members exited as they were started, so that none has served.
-pub const NONE_CAME_UP: &str = "no member came up: ";
-
 /// Performs effects. It keeps state between them only to speed up later ones, so a resumed run does not need it.
 pub struct Performer<'a> {
     pub(super) plan: &'a Plan,
@@ -158,7 +155,7 @@ impl<'a> Performer<'a> {
             self.logs.expect(member);
         }
         let result = self.dispatch(step, effect, observer).await;
-        result.unwrap_or_else(|error| EffectResult::from_error(&error, error.log()))
+        result.unwrap_or_else(|error| EffectResult::from_error(&error, Vec::new()))
     }
 
     /// The effect matters only for work that has several.

@@ -20,7 +20,6 @@ pub const QUORUM_LAG: RaftIndex = RaftIndex(1000);
 
 /// An observation of all members at one time.
 #[derive(Debug, Clone, Default)]
-#[allow(private_interfaces, reason = "a private field would stop other crates from using `..other`")]
 pub struct GateObservation {
     pub members: BTreeMap<MemberName, Observed<EtcdFacts>>,
     /// The digest of each member's running binary, if it was checked.
@@ -28,9 +27,7 @@ pub struct GateObservation {
     /// The members whose process is known not to be running.
     pub dead: BTreeSet<MemberName>,
     /// The leader's record of the members. It is looked up, like `broken_links`, once the gates pass without it.
-    #[doc(hidden)]
     pub progress: Option<RaftProgress>,
-    #[doc(hidden)]
     pub broken_links: Vec<[MemberName; 2]>,
 }
 
@@ -518,5 +515,3 @@ pub fn rollback_blocker(action: &MemberAction, observation: &GateObservation) ->
     (observation.leader().is_none() && observation.others_may_all_run(&member, action.to.minor()))
         .then_some(ExecuteError::WayBackNotKnown { member, from })
 }
-
-crate::units::renamed!(self: GateObservation as Look, rollback_blocker as no_way_back);

@@ -62,7 +62,7 @@ pub struct Observer<'a> {
     world: &'a Environment<'a>,
     versions: BTreeMap<MemberName, Version>,
     /// Why a member was unhealthy at its last health check, and the alarms that may explain that.
-    health: BTreeMap<MemberName, (Option<String>, Vec<Alarm>)>,
+    health: BTreeMap<MemberName, (Option<crate::facts::inventory::IllHealth>, Vec<Alarm>)>,
     running: BTreeMap<MemberName, Sha256>,
     /// The digests of the binaries that this run has installed.
     files: BTreeMap<MemberName, Sha256>,

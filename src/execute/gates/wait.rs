@@ -300,10 +300,3 @@ pub const MAX_OBSERVATION_AGE: Duration = Duration::from_secs(30);
 pub fn is_stale(by_clock: Duration, by_wall_clock: Duration) -> bool {
     by_clock.max(by_wall_clock) > MAX_OBSERVATION_AGE
 }
-
-crate::units::renamed! {
-    self:
-    MAX_OBSERVATION_AGE as LOOK_HOLDS,
-    gates_failed_entry as not_held,
-    gates_passed_entry as held
-}

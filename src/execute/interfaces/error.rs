@@ -80,12 +80,6 @@ pub enum ExecuteError {
          version and {minor} could no longer join, so the new binary was restarted"
     )]
     NotHeldBack { member: MemberName, minor: Minor },
-    #[error("{member} is still in the member list {waited:?} after its removal was requested{}", detail_suffix(.said))]
-    StillListed { member: MemberName, waited: Duration, said: Option<String> },
-    #[error("{member} is not in every other member's member list {waited:?} after its addition was requested{}", detail_suffix(.said))]
-    NotListed { member: MemberName, waited: Duration, said: Option<String> },
-    #[error("{member} was added and started, but is not serving as a new member after {waited:.0?}")]
-    NotJoined { member: MemberName, waited: Duration },
     #[error("{member} has left the cluster and is being re-added, so its old data can no longer be used")]
     HasLeft { member: MemberName },
     #[error(
@@ -110,16 +104,7 @@ impl Hinted for ExecuteError {
     }
 }
 
-fn detail_suffix(detail: &Option<String>) -> String {
-    detail.as_ref().map_or_else(String::new, |detail| format!(": {detail}"))
-}
-
-impl ExecuteError {
-    /// Returns the log lines that relate to this error.
-    pub fn log(&self) -> Vec<String> {
-        Vec::new()
-    }
-}
+impl ExecuteError {}
 
 impl crate::plan::model::Step {
     /// Returns the error for an effect that this step's action does not have.

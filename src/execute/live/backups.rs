@@ -10,7 +10,7 @@ use time::OffsetDateTime;
 
 use crate::backup::{
     Assembled, Assembly, ExamineBy, Examined, LiveMember, Occasion, Progress, Repository, Request, Source, Tools,
-    TrialListens, V2Part, V3Compare, V3Part, assemble, examine_by, packed_set, removed_members, verify_file,
+    TrialListens, V2Part, V3Compare, V3Part, assemble, examine, packed_set, removed_members, verify_file,
 };
 use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, VerifiedBackup};
 use crate::execute::interfaces::error::ExecuteError;
@@ -102,7 +102,7 @@ impl Backups for World {
     async fn examine(&self, id: &str, by: ExamineBy) -> Result<Examined, ExecuteError> {
         let mut tools = local_tools(self, &self.cluster.version)?;
         tools.login = tools.login.or_else(|| self.members.values().find_map(|member| member.client.login().cloned()));
-        Ok(examine_by(by, &restore_of(self, id)?.opened, &tools, &self.scratch_dir).await?)
+        Ok(examine(by, &restore_of(self, id)?.opened, &tools, &self.scratch_dir).await?)
     }
 
     async fn assemble(&self, run: &str, action: &RestoreAction) -> Result<Vec<Assembled>, ExecuteError> {
@@ -153,8 +153,6 @@ async fn take_and_verify(
         cluster: &world.cluster.name,
         id: run,
         dir: &world.cluster.backup.dir,
-        keep: world.cluster.backup.keep,
-        needed: &world.needed_backups,
         before: (!plan.kind().only_reads() && !plan.kind().is_maintenance()).then_some(&plan.summary.to),
         verify: action.verify,
         source: Source {

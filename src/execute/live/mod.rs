@@ -45,7 +45,7 @@ use crate::facts::inventory::{EtcdFacts, HostFacts, Observed};
 use crate::facts::kubeadm::KubeadmChange;
 use crate::journal::{Ending, Entry, Line};
 use crate::knowledge::Feature;
-use crate::observe::{FileCache, ObserveOptions, Purpose, QuickOptions, observe_member_for, quick};
+use crate::observe::{FileCache, ObserveOptions, Purpose, QuickOptions, observe_member, quick};
 use crate::plan::model::{HookCall, Neighbor, Plan, PlanKind, Reboot, Step, StepId};
 use crate::runtime::data_move::MoveSite;
 use crate::runtime::{Site, member_runtime};
@@ -267,7 +267,7 @@ impl World {
             hashes: Toggle::Off,
         };
         let host = Ok(self.member(name)?.host.clone());
-        match observe_member_for(Purpose::Check, &self.cluster, declared, &host, &[], &options).await.view.host {
+        match observe_member(Purpose::Check, &self.cluster, declared, &host, &[], &options).await.view.host {
             Observed::Known(facts) => Ok(facts),
             Observed::Unknown { why } => Err(ExecuteError::HostUnobserved { member: name.clone(), why }),
         }

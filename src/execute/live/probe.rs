@@ -464,5 +464,3 @@ impl Requester {
 
 #[cfg(test)]
 mod tests;
-
-crate::units::renamed!(self: FinalStats as Seen, Reporter as Teller);

@@ -6,14 +6,12 @@ use std::path::PathBuf;
 use crate::backup::{Examined, Opened};
 use crate::erased::CollectMap as _;
 use crate::etcd::Client;
-use crate::execute::interfaces::availability::{Away, Quiet};
-pub use crate::execute::interfaces::environment::pin;
+use crate::execute::interfaces::availability::Quiet;
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::live::locks::Locks;
 use crate::facts::inventory::{Inventory, MemberFacts};
 use crate::host::Host;
 use crate::knowledge::Knowledge;
-use crate::plan::model::ReleasePin;
 use crate::runtime::{KnownPaths, RuntimeError, Site, layout};
 use crate::spec::model::Cluster;
 use crate::units::{MemberName, Version};
@@ -78,14 +76,7 @@ pub struct MemberWorld {
     pub quiet: Quiet,
 }
 
-impl MemberWorld {
-    /// Closes all of quorate's connections to a member that is about to be stopped, because an open connection delays
-    /// newer versions by a second. The availability probe does not reconnect until the returned guard is dropped.
-    pub async fn disconnect(&self) -> Away {
-        self.client.close().await;
-        self.quiet.suspend().await
-    }
-}
+impl MemberWorld {}
 
 impl World {
     pub fn member(&self, name: &MemberName) -> Result<&MemberWorld, ExecuteError> {
@@ -94,13 +85,6 @@ impl World {
 
     pub fn clients(&self) -> BTreeMap<MemberName, Client> {
         self.members.iter().map(|(name, member)| (name.clone(), member.client.clone())).collect_map()
-    }
-
-    /// Returns the directory of a release on the controller, for one architecture.
-    pub fn release_dir(&self, pin: &ReleasePin) -> Result<&PathBuf, ExecuteError> {
-        self.release_dirs
-            .get(&(pin.version.clone(), pin.arch.clone()))
-            .ok_or_else(|| ExecuteError::NoRelease { version: pin.version.clone(), arch: pin.arch.clone() })
     }
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::execute::effects::membership::readd::is_cluster_version_pinned;
 use crate::execute::gates::{GateObservation, Judgement, judge, rollback_blocker};
-use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember, ListedMembers, Observed};
+use crate::facts::inventory::{Alarm, EtcdFacts, IllHealth, ListedMember, ListedMembers, Observed};
 use crate::plan::model::{
     BinaryChange, Gate, MemberAction, REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase, Role,
 };
@@ -103,7 +103,7 @@ fn all_gates_pass_on_a_healthy_cluster() {
 #[test]
 fn a_member_is_not_stopped_while_another_is_unhealthy() {
     let mut look = observation();
-    change(&mut look, "m3", |facts| facts.unhealthy = Some("no leader".to_owned()));
+    change(&mut look, "m3", |facts| facts.unhealthy = Some(IllHealth::Reported("no leader".to_owned())));
     assert_culprits(&judged(Gate::AllHealthy { within: WITHIN }, &look), &["m3"]);
     // Without m1, only m2 would be serving, which is not a quorum of three.
     assert_culprits(&judged(Gate::QuorumWithout { member: name("m1"), within: WITHIN }, &look), &["m1"]);
@@ -231,7 +231,7 @@ fn a_restored_cluster_may_have_only_a_nospace_alarm() {
             let alarm = Alarm { member: MemberId(3), kind: kind.to_owned() };
             change(&mut look, member, |facts| {
                 facts.alarms.push(alarm);
-                facts.unhealthy = Some("unhealthy".to_owned());
+                facts.unhealthy = Some(IllHealth::Reported("unhealthy".to_owned()));
             });
         }
         look
@@ -245,7 +245,7 @@ fn a_restored_cluster_may_have_only_a_nospace_alarm() {
     assert!(!judged(quorum.clone(), &with(Alarm::NO_SPACE)).passes());
     assert!(judge(&[Gate::AllServe { within: WITHIN }, quorum], &with(Alarm::NO_SPACE), Duration::ZERO).passes());
     let mut unhealthy = observation();
-    change(&mut unhealthy, "m2", |facts| facts.unhealthy = Some("no leader".to_owned()));
+    change(&mut unhealthy, "m2", |facts| facts.unhealthy = Some(IllHealth::Reported("no leader".to_owned())));
     assert_culprits(&judged(Gate::AllServe { within: WITHIN }, &unhealthy), &["m2"]);
 }
 

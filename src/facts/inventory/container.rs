@@ -77,7 +77,7 @@ impl ContainerFacts {
 }
 
 /// The manifest of a static pod, and what surrounds it.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct PodFacts {
     pub manifest: String,
     /// `None` if the manifest does not exist or cannot be read.
@@ -88,16 +88,13 @@ pub struct PodFacts {
     pub strays: Vec<String>,
     pub kubelet_runs: bool,
     pub by_kubeadm: bool,
-    #[serde(default)]
     pub ca_key: CaKeyState,
-    /// The version of the host's kubeadm. Not stored.
-    #[serde(skip)]
+    /// The version of the host's kubeadm.
     pub kubeadm: Option<crate::units::Version>,
 }
 
 /// Whether kubeadm's `etcd/ca.key` is the key of the first certificate in `etcd/ca.crt`.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum CaKeyState {
     #[default]
     Absent,

@@ -14,8 +14,7 @@ use crate::units::{Bytes, ClusterId, MemberId, MemberName, Minor, RaftIndex, Ver
 /// The placeholder for a file system's type if its free space could not be observed.
 pub const UNKNOWN_FILE_SYSTEM: &str = "unknown";
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[allow(private_interfaces, reason = "a private field would stop other crates from using `..other`")]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DataDirFacts {
     pub path: String,
     /// It contains a `member` directory, so etcd has run here.
@@ -31,40 +30,31 @@ pub struct DataDirFacts {
     pub newest_snap: Option<SnapFile>,
     /// v2 paths with hidden names (starting with `_`), which no listing shows. They come from that snapshot or from the
     /// start of the WAL, and may have been deleted since.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub v2_hidden: Vec<String>,
     /// User data in the v2 store of a member that does not serve the v2 API. Only checked if the declared version does
     /// not allow such data.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub v2_left: Option<V2Left>,
     /// The v2 entries in the WAL after the newest raft snapshot. `None` if the WAL was not read, or not completely.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wal_v2_entries: Option<V2Entries>,
     /// The size of the WAL files if there is no raft snapshot, in which case they hold all v2 data. Preallocated files
     /// (3.x) are not counted, because their used size is unknown.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log_size: Option<Bytes>,
     /// The cluster version at the start of the log that a restart replays: at the newest snapshot, or at the very first
     /// entry.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log_begins: Option<Minor>,
     /// The last cluster version in the WAL. Only read if the member is not running, and only for versions that write it
     /// as a key of the v2 store.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub log_ends: Option<Minor>,
     /// There is data but no WAL. A start would create a new WAL, and with it a new cluster.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_log: bool,
     /// The dedicated WAL directory (`--wal-dir`). Its size is `wal_size`.
     pub wal_dir: Option<String>,
     pub wal_size: Option<Bytes>,
     /// Free space next to the WAL directory, where its copy goes. This may be a different file system from the data.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wal_room: Option<FreeSpace>,
     pub free: Bytes,
     pub device: Option<Device>,
     /// Free space in the parent directory, where copies go. Only reported if that is on another file system.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub beside: Option<FreeSpace>,
     pub file_system: String,
     /// Rollback points of earlier runs next to the directory, newest first.
@@ -73,48 +63,33 @@ pub struct DataDirFacts {
     /// afterwards.
     pub replacing: Option<String>,
     /// The member was started after that marker file was written, so it may hold acknowledged writes.
-    #[serde(default)]
     pub ran_since: bool,
     /// That marker file exists, but the data is not marked as replacement data.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub not_put_in_place: bool,
     /// The directory is a mount point. Files next to it are on another file system, and are visible even if the disk is
     /// not mounted.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_mount_point: bool,
     /// Runs that have moved data aside here in order to replace it.
-    #[serde(default)]
     pub set_aside: Vec<String>,
     /// Runs whose data is still staged here, ready to be moved into place.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub laid_ready: Vec<String>,
     /// The mount point of a disk that should hold the directory according to /etc/fstab, but is not mounted. Only
     /// checked if there is no data.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unmounted: Option<String>,
     /// The WAL has entries that are only written under a leader, so the cluster may hold acknowledged writes. Only read
     /// if the member is not running.
-    #[serde(default)]
     pub has_served: bool,
-    /// The member was started without data, and has never had a leader since. Not stored.
-    #[serde(skip)]
-    #[doc(hidden)]
+    /// The member was started without data, and has never had a leader since.
     pub is_blank: bool,
     /// The ID of the member that created the WAL. Only read if the member is not running; otherwise etcd reports it.
-    #[serde(default)]
     pub member_id: Option<MemberId>,
     /// The ID of the cluster in which the WAL was created. Only read if the member is not running; otherwise etcd
     /// reports it.
-    #[serde(default)]
     pub cluster_id: Option<ClusterId>,
-    /// The marker file beside the directory, which says whose member it is. Not stored.
-    #[serde(skip)]
-    #[doc(hidden)]
-    pub marker: Option<Arc<HostMarker>>,
-    /// The members in the newest raft snapshot. `None` if there is none, or the version does not keep stale voters. Not stored.
-    #[serde(skip)]
-    #[doc(hidden)]
-    pub snapshot_members: Option<Observed<Arc<RaftMembers>>>,
+    /// The marker file beside the directory, which says whose member it is.
+    pub(crate) marker: Option<Arc<HostMarker>>,
+    /// The members in the newest raft snapshot. `None` if there is none, or the version does not keep stale voters.
+    pub(crate) snapshot_members: Option<Observed<Arc<RaftMembers>>>,
 }
 
 impl DataDirFacts {
@@ -148,7 +123,7 @@ pub(crate) enum Damage {
 }
 
 /// A copy of a member's data that a run made while the member was stopped.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RollbackPointFacts {
     pub path: String,
@@ -190,18 +165,17 @@ impl RollbackPointFacts {
     }
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SnapFile {
     pub size: Bytes,
     pub index: RaftIndex,
     /// The snapshot contains v2 keys, which may have been deleted since.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub v2_keys: bool,
 }
 
 /// The v2 keys, users, roles and empty directories in the newest raft snapshot and the WAL after it. Keys with a TTL
 /// are not counted.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct V2Left {
     pub keys: u64,
     /// The first few of them, formatted for display.

@@ -9,7 +9,7 @@ use super::{Alarm, HashKv, ListedMember, Metrics};
 use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, RaftTerm, Revision, Version};
 
 /// What a member reports about itself.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EtcdFacts {
     pub member_id: MemberId,
     pub cluster_id: ClusterId,
@@ -21,10 +21,9 @@ pub struct EtcdFacts {
     pub storage_version: Option<Version>,
     /// The target minor version of an enabled downgrade (`downgrade enable`). Members whose version lacks that call do
     /// not report it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub downgrade_to: Option<Minor>,
     /// The result of `/health`: `None` if healthy, otherwise the reason.
-    pub unhealthy: Option<String>,
+    pub unhealthy: Option<IllHealth>,
     pub leader: Option<MemberId>,
     pub raft_term: Option<RaftTerm>,
     pub raft_index: Option<RaftIndex>,
@@ -40,28 +39,21 @@ pub struct EtcdFacts {
     /// The number of v2 keys. `None` if this member does not serve v2.
     pub v2_keys: Option<u64>,
     /// The approximate size of the v2 keys, including all directories.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub v2_size: Option<Bytes>,
     /// Other v2 content: users, roles and empty directories. Versions without the v2 API also refuse to start if these
     /// exist.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub v2_others: Vec<String>,
     /// The number of v3 keys. `None` if this version has no v3 API.
     pub v3_keys: Option<u64>,
     /// HashKV at the revision that was requested from all members, if the version supports it.
     pub hash_kv: Option<HashKv>,
     /// Open watch streams, from the member's metrics.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub watch_streams: Option<u64>,
     pub auth_enabled: Option<bool>,
     /// The first request that the member denied, with a hint. The member responds to other requests.
-    #[serde(default)]
     pub denied: Option<String>,
-    /// What to do about `denied`. Not stored.
-    #[serde(skip)]
+    /// What to do about `denied`.
     pub denied_hints: Vec<String>,
-    /// Not stored.
-    #[serde(skip)]
     pub metrics: Option<Arc<Metrics>>,
 }
 
@@ -135,20 +127,34 @@ impl Serialize for ListedMembers {
     }
 }
 
-impl EtcdFacts {
-    /// Begins `unhealthy` if quorate has only stopped waiting. This type is exported, so it cannot get a field for that.
-    pub(crate) const TIMED_OUT: &str = "timed out: ";
+/// Why a member that responds does not count as healthy.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum IllHealth {
+    /// Quorate has only stopped waiting for these requests.
+    TimedOut(String),
+    /// What the member has answered, or how the requests have failed.
+    Reported(String),
+}
 
+impl std::fmt::Display for IllHealth {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::TimedOut(requests) => write!(f, "timed out: {requests}"),
+            Self::Reported(reason) => f.write_str(reason),
+        }
+    }
+}
+
+impl EtcdFacts {
     pub(crate) fn has_timed_out(&self) -> bool {
-        self.unhealthy.as_ref().is_some_and(|reason| reason.starts_with(Self::TIMED_OUT))
+        matches!(self.unhealthy, Some(IllHealth::TimedOut(_)))
     }
 
     /// Completes a sentence that begins with the member's name.
     pub(crate) fn describe_ill_health(&self) -> Option<String> {
-        let reason = self.unhealthy.as_ref()?;
-        Some(match reason.strip_prefix(Self::TIMED_OUT) {
-            Some(requests) => format!("has not answered its health check in time: {requests}"),
-            None => format!("reports that it is unhealthy: {reason}"),
+        Some(match self.unhealthy.as_ref()? {
+            IllHealth::TimedOut(requests) => format!("has not answered its health check in time: {requests}"),
+            IllHealth::Reported(reason) => format!("reports that it is unhealthy: {reason}"),
         })
     }
 }

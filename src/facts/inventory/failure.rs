@@ -1,10 +1,9 @@
 //! Why a host or a member could not be observed, in a form that decisions can use.
 
-use super::{NOT_ASKED, NOT_LET_IN};
 use crate::etcd::EtcdError;
 use crate::units::{Fix, Hinted, Problem};
 
-/// Accompanies the message in [`Seen::Unknown`](super::Seen::Unknown). It has no meaning for a member that answered.
+/// Accompanies the message in [`Observed::Unknown`](super::Observed::Unknown). It has no meaning for a member that answered.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Failure {
     pub kind: FailureKind,
@@ -67,7 +66,7 @@ impl Unobserved {
     }
 
     pub fn not_asked(kind: FailureKind, why: &str) -> Self {
-        Self { why: format!("{NOT_ASKED}{why}"), failure: Failure { kind, hints: Vec::new() } }
+        Self { why: format!("etcd was not queried: {why}"), failure: Failure { kind, hints: Vec::new() } }
     }
 }
 
@@ -81,9 +80,9 @@ impl From<EtcdError> for Unobserved {
     fn from(cause: EtcdError) -> Self {
         let Problem { observed: error, fixes: hints, .. } = cause.problem();
         let (why, kind) = match cause {
-            EtcdError::Denied { .. } => (format!("{NOT_LET_IN}{error}"), FailureKind::Denied { error }),
+            EtcdError::Denied { .. } => (format!("access denied: {error}"), FailureKind::Denied { error }),
             EtcdError::Tls { .. } => (error, FailureKind::Tls),
-            EtcdError::Tunnel { .. } => (format!("{NOT_ASKED}{error}"), FailureKind::Tunnel),
+            EtcdError::Tunnel { .. } => (format!("etcd was not queried: {error}"), FailureKind::Tunnel),
             _ => (error, FailureKind::NoAnswer),
         };
         Self { why, failure: Failure { kind, hints: Fix::texts(&hints) } }

@@ -2,30 +2,26 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
-
 use super::{BinaryFacts, CertificateFacts, DataDirFacts, LaunchFacts, MemberFacts, PodFacts, Vitals};
 use crate::facts::settings::KeptSettings;
 use crate::knowledge::Crash;
 use crate::units::{Bytes, Sha256, Version};
 
 /// The device number of a file system. Paths with the same number on one host share its space.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(transparent)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Device(pub u64);
 
 /// A file system and its free space.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FreeSpace {
     pub free: Bytes,
     pub device: Option<Device>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostFacts {
     pub hostname: String,
-    /// The content of /etc/machine-id. Not stored.
-    #[serde(skip)]
+    /// The content of /etc/machine-id.
     pub(crate) machine_id: Option<String>,
     /// The architecture as etcd releases name it (`amd64`, `arm64`, `ppc64le`, `s390x`), otherwise the output of `uname
     /// -m`.
@@ -40,27 +36,21 @@ pub struct HostFacts {
     /// The `process` runtime's files for this member, if they exist.
     pub managed: Option<ManagedProcess>,
     /// The manifest that the spec names (`static_pod` runtime).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod: Option<PodFacts>,
     /// The static pods on the host that run etcd.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub etcd_manifests: Vec<String>,
-    /// How Docker and podman start etcd on the host. Not stored.
-    #[serde(skip)]
+    /// How Docker and podman start etcd on the host.
     pub launch: LaunchFacts,
     /// The names and cluster tokens of other members with data in the `process` runtime's directory, if the declared
     /// member is absent.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub beside: Vec<(String, String)>,
     /// The member's configuration, binary and data. `None` if nothing on the host looks like the declared member.
     pub member: Option<MemberFacts>,
     /// Free space for staged and saved binaries (in `/usr/local/lib/quorate`, or the process runtime's directory).
     pub store_free: Option<Bytes>,
     /// The probing account cannot write to the release store. CoreOS and Flatcar have a read-only /usr.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub store_read_only: bool,
-    /// Quorate's commands do not run as root on this host. Not stored.
-    #[serde(skip)]
+    /// Quorate's commands do not run as root on this host.
     pub unprivileged: bool,
     pub store_device: Option<Device>,
     /// Free space in `/var/tmp`, where a v2 backup is created before it is downloaded.
@@ -69,64 +59,45 @@ pub struct HostFacts {
     /// Releases that quorate has staged on this host, with the digests of their `etcd` binaries.
     pub staged: BTreeMap<Version, Sha256>,
     /// The recorded digests of the binaries saved for rollback, from `VERSION/etcd.sha256`.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub kept_as: BTreeMap<Version, Sha256>,
     /// Settings files as they were before quorate changed them, from the marker files next to the saved copies.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub kept_settings: Vec<KeptSettings>,
     /// The declared or default data directory, if `member` is `None`. It may contain leftover data.
     pub data_without_member: Option<DataDirFacts>,
     /// The file at the path where a new member's `etcd` would be installed, if `member` is `None`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub binary_without_member: Option<BinaryFacts>,
     /// The certificates that the spec gives a new member, if `member` is `None`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub certificates_without_member: Vec<CertificateFacts>,
     /// Signs of a member in other locations, if neither the declared member nor its unit exists.
-    #[serde(default, skip_serializing_if = "Elsewhere::is_empty")]
     pub elsewhere: Elsewhere,
     /// The client certificate for connecting to this member, if the spec names one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_certificate: Option<CertificateFacts>,
     /// Ports that are in use, if the member is not running.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub listening: BTreeSet<u16>,
-    /// How the member's process exited and what it last logged, for display, if it is not running. Not stored.
-    #[serde(skip)]
+    /// How the member's process exited and what it last logged, for display, if it is not running.
     pub ended: Option<String>,
-    /// What kept the member from running, if its exit or its last log lines tell. Not stored.
-    #[serde(skip)]
+    /// What kept the member from running, if its exit or its last log lines tell.
     pub crash: Option<Crash>,
-    /// Not stored.
-    #[serde(skip)]
     pub(crate) vitals: Vitals,
-    /// The record of the host lock, which identifies the run that is changing this member. Not stored.
-    #[serde(skip)]
+    /// The record of the host lock, which identifies the run that is changing this member.
     pub held_by: Option<String>,
     /// Human-readable notes on what could not be observed on this host, and why.
     pub notes: Vec<String>,
 }
 
 /// Signs of a member other than the declared one. The search is shallow and skips network file systems.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Elsewhere {
     /// Unit files that start an etcd.
     pub units: Vec<String>,
     /// Data directories that contain a member.
     pub data: Vec<String>,
     /// The search timed out before it covered all directories.
-    #[serde(default)]
     pub unfinished: bool,
 }
 
-impl Elsewhere {
-    pub fn is_empty(&self) -> bool {
-        *self == Self::default()
-    }
-}
-
 /// A process that looks like etcd.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EtcdProcess {
     pub pid: u32,
     /// The start time in clock ticks since boot. Together with the PID, it identifies the process.
@@ -136,7 +107,6 @@ pub struct EtcdProcess {
     /// The executable was replaced or deleted after the process started.
     pub exe_replaced: bool,
     /// The process was stopped by a signal, and does nothing until another signal continues it.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub suspended: bool,
     /// The digest of the running executable. Only computed for the declared member and other processes in its unit,
     /// because the rest are irrelevant and hashing takes time.
@@ -144,14 +114,12 @@ pub struct EtcdProcess {
     /// The systemd unit its cgroup belongs to, if any.
     pub unit: Option<String>,
     /// Its cgroup shows that it runs in a container, so systemd stops and starts a different process.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub in_container: bool,
     pub user: String,
     pub data_dir: Option<String>,
     /// Its `--name`, if an argument or environment variable sets it.
     pub name: Option<String>,
     /// Its `--listen-client-urls`, verbatim.
-    #[serde(default)]
     pub listen_client_urls: Option<String>,
     pub is_declared_member: bool,
 }
@@ -164,7 +132,7 @@ impl EtcdProcess {
 }
 
 /// A systemd unit, as `systemctl show` reports it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnitFacts {
     pub name: String,
     /// `loaded`, `not-found`, `masked`, …
@@ -183,14 +151,13 @@ pub struct UnitFacts {
     pub drop_ins: Vec<String>,
     pub timeout_stop_us: Option<u64>,
     /// Services that systemd stops together with this unit, because they require it or are part of it.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub takes_along: Vec<String>,
     /// The digest of the unit file and all its drop-ins, in order.
     pub sha256: Option<Sha256>,
 }
 
 /// A member of the `process` runtime, and its directory on the host.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ManagedProcess {
     pub dir: String,
     /// The PID from the PID file, if that process is alive and belongs to this member.

@@ -2,19 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
 use super::{ContainerFacts, DataDirFacts, Device};
 use crate::facts::settings::SettingsFile;
 use crate::units::{Bytes, MemberName, Sha256, Version};
 
 /// The declared member on its host.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberFacts {
     /// The executable, as the unit or the running process names it.
     pub binary: BinaryFacts,
     /// Set if the member runs from an image.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub container: Option<ContainerFacts>,
     pub options: Vec<OptionFact>,
     /// The path of the config file, if the member uses one.
@@ -26,20 +23,15 @@ pub struct MemberFacts {
     pub data_dir: DataDirFacts,
     pub certificates: Vec<CertificateFacts>,
     /// The readable files that set the member's options. Not stored: a plan records its own changes to them.
-    #[serde(skip)]
     pub files: Vec<SettingsFile>,
     /// The process's environment could not be read, so options from the environment are taken from the unit's current
-    /// definition. Not stored.
-    #[serde(skip)]
+    /// definition.
     pub environment_unread: bool,
     /// What the next start will use, if that differs from the running process because the unit, environment files or
     /// arguments changed after it started.
     pub next_start: Option<NextStart>,
-    /// The unit starts etcd through a shell or a script, so the options of the next start are unknown. Not stored.
-    #[serde(skip)]
+    /// The unit starts etcd through a shell or a script, so the options of the next start are unknown.
     pub started_by_other: bool,
-    /// Not stored.
-    #[serde(skip)]
     pub restart: RestartFacts,
 }
 
@@ -76,7 +68,7 @@ pub enum Permission {
 pub(crate) const BOOTSTRAP_OPTIONS: [&str; 2] = ["initial-cluster", "initial-cluster-state"];
 
 /// The arguments and options of a member's next start.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NextStart {
     pub args: Vec<String>,
     pub options: Vec<OptionFact>,
@@ -128,7 +120,7 @@ impl MemberFacts {
     }
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct BinaryFacts {
     /// The absolute path.
     pub path: String,
@@ -139,26 +131,20 @@ pub struct BinaryFacts {
     pub sha256: Option<Sha256>,
     /// The file's fingerprint (device, inode, size, times) when it was hashed. The digest is valid while this is
     /// unchanged. Not stored, and no decision depends on it.
-    #[serde(skip)]
     pub print: Option<String>,
     pub size: Option<Bytes>,
     pub owner: String,
     /// Octal, such as `755`.
     pub mode: String,
-    /// It is unknown whether the file exists, because the probing account cannot access its directory. Not stored.
-    #[serde(skip)]
+    /// It is unknown whether the file exists, because the probing account cannot access its directory.
     pub unseen: bool,
     /// The probing account cannot write to its directory.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub read_only: bool,
     /// There is an `etcdctl` next to it.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub with_etcdctl: bool,
     /// Only looked up if the spec updates them. The error says why that failed.
-    #[serde(skip)]
     pub(crate) tools: Option<Result<crate::facts::tools::Tools, String>>,
     /// Only looked up for a plan, and only if the file is not the declared version or not the one that the member runs.
-    #[serde(skip)]
     pub package: Option<OwningPackage>,
     /// Free space on the file system of the binary.
     pub free: Option<Bytes>,
@@ -183,7 +169,7 @@ pub enum PackageManager {
 }
 
 /// An option of a member, and where it is set. Names are flag names without the leading dashes (`listen-client-urls`).
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OptionFact {
     pub name: String,
     pub value: String,
@@ -193,8 +179,7 @@ pub struct OptionFact {
     pub effective: bool,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum OptionSource {
     Argument,
     /// The environment of the process, or of the unit if the member is stopped.
@@ -208,7 +193,7 @@ pub enum OptionSource {
 }
 
 /// The public part of a certificate that the member uses.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CertificateFacts {
     /// The option that names it: `cert-file`, `peer-cert-file`.
     pub option: String,
@@ -217,7 +202,6 @@ pub struct CertificateFacts {
     /// that are unknown as a result are empty.
     pub problem: Option<String>,
     /// The digest of the certificate and key files. Only used to detect changes.
-    #[serde(default)]
     pub sha256: Option<Sha256>,
     pub subject: String,
     /// The start of the validity period, as RFC 3339.
@@ -228,11 +212,9 @@ pub struct CertificateFacts {
     pub dns_names: Vec<String>,
     pub ip_addresses: Vec<String>,
     /// The certificate is for servers only (`serverAuth`), so etcd refuses clients that present it.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub server_only: bool,
     /// Members whose hosts cannot resolve any of the certificate's names to this member's address, although they need
     /// to. Only checked for the peer certificate, if it does not list the address itself and the version is about to
     /// change.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_found_by: Vec<MemberName>,
 }

@@ -34,7 +34,6 @@ macro_rules! catalogue {
 
         /// A check of the planner, or a gate of a run.
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        #[non_exhaustive]
         pub enum PlanRule {
             $($(#[doc = concat!(stringify!($kind), ": ", $what)] $check,)?)+
         }

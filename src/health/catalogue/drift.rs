@@ -4,7 +4,6 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::Check;
 use crate::health::causes::Symptom;
-use crate::units::Rule;
 
 /// How urgently a finding needs attention.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -55,11 +54,6 @@ impl Check {
     /// Returns what a finding of this check shows, if a cause may explain it.
     pub(crate) fn symptom(self) -> Option<Symptom> {
         self.definition().symptom
-    }
-
-    /// Returns the rule that `explain` shows for this check.
-    pub fn rule(self) -> &'static Rule {
-        &self.definition().rule
     }
 }
 

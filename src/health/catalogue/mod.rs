@@ -15,7 +15,7 @@ use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::Judged;
 use crate::health::causes::Symptom;
 use crate::knowledge::Knowledge;
-use crate::units::{Fix, Rule, RuleKind};
+use crate::units::{Fix, Rule};
 
 /// An entry of the catalogue.
 pub(crate) struct Definition {
@@ -98,40 +98,12 @@ pub(crate) fn rules() -> Vec<&'static Rule> {
     rules
 }
 
-/// The rules of the planner and the gates.
-pub const PLAN_RULES: &[Rule] = &{
-    let mut rules = [DEFINITIONS[0].rule; PlanRule::ALL.len()];
-    let mut index = 0;
-    while index < rules.len() {
-        rules[index] = PlanRule::ALL[index].definition().rule;
-        index += 1;
-    }
-    rules
-};
-
-/// The rules of the drift checks that the planner does not make.
-pub const DRIFT_RULES: &[Rule] = {
-    const SELECTED: &([Rule; Check::ALL.len()], usize) = &{
-        let mut rules = [DEFINITIONS[0].rule; Check::ALL.len()];
-        let mut count = 0;
-        let mut index = 0;
-        while index < DEFINITIONS.len() {
-            if matches!(DEFINITIONS[index].rule.kind, RuleKind::Drift) {
-                rules[count] = DEFINITIONS[index].rule;
-                count += 1;
-            }
-            index += 1;
-        }
-        (rules, count)
-    };
-    SELECTED.0.split_at(SELECTED.1).0
-};
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+    use crate::units::RuleKind;
 
     #[test]
     fn each_name_is_declared_once() {
@@ -140,11 +112,9 @@ mod tests {
     }
 
     #[test]
-    fn each_drift_check_has_a_fix_and_is_in_one_exported_list() {
+    fn each_drift_check_has_a_fix() {
         for check in Check::ALL {
-            let listed = PLAN_RULES.iter().chain(DRIFT_RULES).filter(|rule| rule.name == check.name());
-            assert_eq!(listed.count(), 1, "{check:?}");
-            assert!(!check.rule().fix.is_empty(), "{check:?}");
+            assert!(!check.definition().rule.fix.is_empty(), "{check:?}");
         }
     }
 

@@ -14,7 +14,8 @@ use time::macros::datetime;
 
 use super::cure::CureAction;
 use super::{Cause, CauseKind as Kind, DiagnosisInput, diagnose};
-use crate::drift::status::{Status, from_inventory};
+use crate::drift::status::Status;
+use crate::drift::tests::status_at;
 use crate::facts::inventory::{HashKv, Metrics, Observed};
 use crate::knowledge::Crash;
 use crate::plan::base::cures::advise_refusals;
@@ -32,7 +33,7 @@ fn cluster() -> Situation {
 }
 
 fn status(situation: &Situation) -> Status {
-    from_inventory(&situation.cluster, &situation.inventory, &KNOWLEDGE, NOW)
+    status_at(&situation.cluster, &situation.inventory, &KNOWLEDGE, NOW)
 }
 
 impl Situation {

@@ -27,7 +27,7 @@ async fn failure_of(sshd: &Sshd, ssh: Ssh) -> NotConnected {
 
 #[track_caller]
 fn assert_failure(failure: &NotConnected, is_unanswered: bool, part: &str) {
-    let text = failure.error.advised().pack();
+    let text = failure.error.with_fixes();
     assert!(text.contains(part), "{text}");
     assert_eq!(failure.is_unanswered, is_unanswered, "{text}");
 }

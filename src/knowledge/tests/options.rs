@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::super::{ConfigRuleKind, FlagState, Knowledge, OptionChangeKind, Replacement};
+use super::super::{ConfigRuleKind, FlagState, Knowledge, Replacement};
 use super::{knowledge, version};
 use crate::units::{Minor, Version};
 
@@ -111,10 +111,7 @@ fn every_removed_option_has_a_replacement_or_advice() {
     for pair in knowledge.minors().windows(2) {
         let from = &knowledge.line(pair[0]).unwrap().latest;
         let to = &knowledge.line(pair[1]).unwrap().latest;
-        for change in
-            knowledge.option_changes(from, to).iter().filter(|change| change.change == OptionChangeKind::Removed)
-        {
-            let flag = knowledge.flag(change.flag).unwrap();
+        for flag in knowledge.flags.iter().filter(|flag| flag.versions.contains(from) && !flag.versions.contains(to)) {
             assert!(
                 flag.replacement.is_some() || flag.advice.is_some(),
                 "{} is removed in {to} without a replacement or advice",
@@ -122,19 +119,6 @@ fn every_removed_option_has_a_replacement_or_advice() {
             );
         }
     }
-}
-
-#[test]
-fn option_changes_match_etcd_sources() {
-    let knowledge = knowledge();
-    let changes = |from: &str, to: &str| {
-        let list = knowledge.option_changes(&version(from), &version(to));
-        list.iter()
-            .map(|change| format!("{} {}", change.flag, serde_json::to_string(&change.change).unwrap()))
-            .collect::<Vec<_>>()
-    };
-    insta::assert_snapshot!("options_3_1_to_3_2", changes("3.1.20", "3.2.32").join("\n"));
-    insta::assert_snapshot!("options_2_1_to_2_2", changes("2.1.3", "2.2.5").join("\n"));
 }
 
 #[test]

@@ -197,7 +197,9 @@ fn a_backup_can_be_restored_to_its_own_version() {
 fn waits_match_the_guides() {
     let knowledge = knowledge();
     let timing = knowledge.timing();
-    let interval = |text: &str| timing.version_check(&version(text)).map(|check| check.interval);
+    let interval = |text: &str| {
+        timing.version_checks.iter().find(|check| check.versions.contains(&version(text))).map(|check| check.interval)
+    };
     assert_eq!(interval("2.0.13"), None);
     assert_eq!(interval("2.2.5"), Some(Span::from_secs(5)));
     assert_eq!(interval("3.2.32"), Some(Span::from_secs(4)));

@@ -142,7 +142,7 @@ fn a_running_member_with_arguments() {
     let probe = ProbeBuilder::host().unit(RUNNING).exec(&argv).process(7, "/usr/bin/etcd", &argv, &["ETCD_DEBUG=1"]);
     let (facts, missing) = probe.etcd("/usr/bin/etcd", "1:7", "3.1.20").data("/var/lib/etcd").facts(&systemd());
     assert_eq!(missing, []);
-    insta::assert_json_snapshot!(facts);
+    insta::assert_debug_snapshot!(facts);
 }
 
 #[test]
@@ -256,7 +256,7 @@ fn a_managed_process_whose_binary_was_replaced_while_it_runs() {
     let probe = probe.line("staged 1:8 3.2.32").line("staged 1:9 junk");
     let (facts, missing) = probe.facts(&process());
     assert_eq!(missing, []);
-    insta::assert_json_snapshot!(facts);
+    insta::assert_debug_snapshot!(facts);
 }
 
 #[test]

@@ -27,7 +27,10 @@ async fn observe(
     hosts: &BTreeMap<MemberName, Result<Host, String>>,
     options: &ObserveOptions<'_>,
 ) -> Observation {
-    let each = cluster.members.iter().map(|member| observe_member(cluster, member, &hosts[&member.name], options));
+    let each = cluster.members.iter().map(async |member| {
+        let host = hosts[&member.name].clone().map_err(crate::facts::inventory::Unobserved::no_answer);
+        observe_member(crate::observe::Purpose::Plan, cluster, member, &host, &[], options).await
+    });
     let observations = futures_util::future::join_all(each).await;
     combine_observations(cluster, observations, options).await
 }

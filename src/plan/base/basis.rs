@@ -198,5 +198,3 @@ fn format_member_list(basis: &Basis) -> String {
     };
     format!("[{}]", basis.member_list.iter().map(format_member).collect::<Vec<_>>().join("; "))
 }
-
-crate::units::renamed!(self: from_inventory as of);

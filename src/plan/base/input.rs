@@ -1,6 +1,7 @@
 //! What every planner is given.
 
 use std::path::Path;
+use std::time::Duration;
 
 use crate::diff;
 use crate::diff::certificates::Observed;
@@ -11,7 +12,7 @@ use crate::plan::base::hold::Held;
 use crate::plan::model::ReleasePin;
 use crate::site::Templates;
 use crate::spec::model::Cluster;
-use crate::units::Minor;
+use crate::units::{Minor, Version};
 
 /// What the state directory records about the creation of the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,7 +44,7 @@ pub struct Input<'a> {
     /// The releases from [`crate::plan::wanted_releases`] that are available.
     pub releases: &'a [ReleasePin],
     /// The reason for each wanted release that is unavailable.
-    pub missing_releases: &'a [String],
+    pub missing_releases: &'a [MissingRelease],
     /// The cluster's latest run, if it is paused.
     pub held: Option<&'a Held>,
     /// Distinguishes members that never ran from members that lost their data, when only some members have data.
@@ -62,4 +63,16 @@ impl<'a> Input<'a> {
     pub(crate) fn locator(&self) -> Locator<'a> {
         Locator { cluster: self.cluster, inventory: self.inventory }
     }
+}
+
+/// A release that could not be fetched.
+#[derive(Debug, Clone)]
+pub struct MissingRelease {
+    pub version: Version,
+    pub arch: String,
+    pub reason: String,
+    /// It failed for another reason than that no source has it, such as a wrong digest.
+    pub was_rejected: bool,
+    /// How long the attempt took.
+    pub took: Duration,
 }

@@ -1,7 +1,6 @@
 //! Determines which releases a plan needs, and refuses if one is unavailable.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
@@ -59,36 +58,11 @@ pub(in crate::plan) fn missing_release_hint(input: &Input<'_>) -> &'static str {
     }
 }
 
-/// A release that could not be fetched.
-#[derive(Debug, Clone)]
-pub(crate) struct MissingRelease {
-    pub version: Version,
-    pub arch: String,
-    pub reason: String,
-    /// It failed for another reason than that no source has it, such as a wrong digest.
-    pub was_rejected: bool,
-    /// How long the attempt took.
-    pub took: Duration,
-}
-
-impl MissingRelease {
-    /// The exported [`Input::missing_releases`] holds only strings, so each one starts with the key of its release.
-    pub fn to_exported(&self) -> String {
-        exported_key(&self.version, &self.arch) + &self.reason
-    }
-}
-
-fn exported_key(version: &Version, arch: &str) -> String {
-    format!("{version}/{arch}: ")
-}
-
 /// Returns why one release is missing. Other missing releases get their own refusals.
 pub(in crate::plan) fn why_missing(input: &Input<'_>, version: &Version, arch: &str) -> String {
-    let key = exported_key(version, arch);
-    match input.missing_releases.iter().find_map(|missing| missing.strip_prefix(&key)) {
-        Some(reason) => reason.to_owned(),
-        None if input.missing_releases.is_empty() => format!("etcd {version} for linux-{arch} is not available"),
-        None => input.missing_releases.join("; "),
+    match input.missing_releases.iter().find(|missing| missing.version == *version && missing.arch == arch) {
+        Some(missing) => missing.reason.clone(),
+        None => format!("etcd {version} for linux-{arch} is not available"),
     }
 }
 
@@ -162,7 +136,7 @@ pub(in crate::plan) fn check_restore_tool<'p>(
 
 /// Warns if the hosts are to get a release that no known checksum has verified.
 pub(in crate::plan) fn warn_unverified(pins: &BTreeMap<String, &ReleasePin>, findings: &mut Findings) {
-    if let Some(pin) = pins.values().find(|pin| pin.checked == "first-use") {
+    if let Some(pin) = pins.values().find(|pin| pin.checked == crate::units::Verification::FirstUse) {
         findings.rule(PlanRule::ReleaseChecksum).warn(format!("the checksum of etcd {} is unverified", pin.version));
     }
 }

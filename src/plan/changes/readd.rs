@@ -13,10 +13,10 @@ use crate::plan::model::{
     Action, BinaryChange, Gate, MemberAction, Operation, Plan, PlanKind, Refusal, Replacement, Role, Step,
 };
 use crate::plan::preconditions::checks::health;
-pub use crate::plan::preconditions::checks::readd::{check, check_rollback, rolls_back_by_readd};
+pub use crate::plan::preconditions::checks::readd::{check_rollback, rolls_back_by_readd};
 use crate::plan::preconditions::data_swap;
 use crate::plan::rules::PlanRule;
-pub use crate::plan::steps::readd::{FOR_CLIENTS, MemberRollback, needed, note, operations, reversed};
+pub use crate::plan::steps::readd::{FOR_CLIENTS, needed, operations};
 use crate::plan::steps::summary::rung;
 use crate::plan::steps::upgrade::{StepInputs, finish_at, health_gates_by_name, member_gates};
 use crate::spec::model::{OnFailure, Toggle};
@@ -146,7 +146,7 @@ fn check_finish(survey: &Survey<'_>, member: &SurveyedMember<'_>, note: &Replace
     for other in others() {
         let seen = match other.etcd() {
             None => Some("it does not respond".to_owned()),
-            Some(etcd) => etcd.unhealthy.clone(),
+            Some(etcd) => etcd.unhealthy.as_ref().map(ToString::to_string),
         };
         let Some(seen) = seen else { continue };
         findings.rule(PlanRule::MembersHealthy).member(other.view).refuse(
@@ -192,11 +192,4 @@ fn refuse_too_late(member: &SurveyedMember<'_>, note: &Replacement, findings: &m
             data = note.members.values().next().map_or("DATA", |recorded| recorded.data_dir.as_str()),
         )),
     );
-}
-
-crate::units::renamed! {
-    self:
-    MemberRollback as Back,
-    check_rollback as check_back,
-    rolls_back_by_readd as is_way_back
 }

@@ -189,8 +189,6 @@ pub fn why_kept(member: &MemberName, leftover: &Leftover, known: &CleanupFacts<'
     }
 }
 
-crate::units::renamed!(self: CleanupFacts as Known, RunEffect as Did);
-
 #[cfg(test)]
 mod tests {
     use super::*;

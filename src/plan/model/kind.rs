@@ -46,11 +46,6 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// The plan may stop all members at once.
-    pub fn may_stop_all(self) -> bool {
-        PlanKind::from(self).may_stop_all()
-    }
-
     /// Returns the command that makes this kind of plan, and that finishes an interrupted run of it.
     pub(crate) fn command(self) -> &'static str {
         match self {

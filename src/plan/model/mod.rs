@@ -58,7 +58,7 @@ use crate::plan::rules::PlanRule;
 use crate::spec::model::{Cluster, HoldPoint};
 use crate::units::{
     Bytes, ClusterId, ClusterName, Fix, MemberId, MemberName, Minor, Revision, Sha256, Span, Timestamp, TypedFixes,
-    Version, fix,
+    Verification, Version, fix,
 };
 
 /// The format version of a saved plan. A plan with another version is refused.
@@ -570,8 +570,8 @@ pub struct ReleasePin {
     pub source: String,
     /// The digest of the archive or image, if the release came from one.
     pub archive_sha256: Option<Sha256>,
-    /// How the digest was checked: `pinned`, `sums` or `first-use`. For an image it is `image`, and `source` is its name.
-    pub checked: String,
+    /// How the digest was checked. For an image, `source` is its name.
+    pub checked: Verification,
     /// The binaries by program name: `etcd`, `etcdctl`, `etcdutl`.
     pub binaries: BTreeMap<String, PinnedBinary>,
 }
@@ -579,7 +579,7 @@ pub struct ReleasePin {
 impl ReleasePin {
     /// The name of the image that the release comes from.
     pub(crate) fn image(&self) -> Option<&str> {
-        (self.checked == "image").then_some(&self.source)
+        (self.checked == Verification::Image).then_some(&self.source)
     }
 }
 
@@ -738,7 +738,6 @@ pub struct Refusal {
     pub must: String,
     /// How to fix it.
     pub fix: String,
-    #[doc(hidden)]
     #[serde(skip)]
     pub typed: TypedFixes,
     pub source: Option<String>,

@@ -82,22 +82,17 @@ pub fn for_rule(name: &str) -> Grounds {
     GROUNDS.iter().find(|(names, _)| names.contains(&name)).map_or(BUILT_IN, |(_, grounds)| *grounds)
 }
 
-crate::units::renamed!(self: for_rule as of);
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::drift;
     use crate::knowledge::{Source, Versions};
-    use crate::plan::rules;
 
     #[test]
     fn entries_name_existing_rules_once_and_parse() {
         let names: Vec<&str> = GROUNDS.iter().flat_map(|(names, _)| *names).copied().collect();
         for (index, name) in names.iter().enumerate() {
             assert!(!names[..index].contains(name), "{name} is listed twice");
-            let is_drift_rule = drift::RULES.iter().any(|rule| rule.name == *name);
-            assert!(rules::find(name).is_some() || is_drift_rule, "there is no rule {name}");
+            assert!(crate::health::catalogue::rules().iter().any(|rule| rule.name == *name), "there is no rule {name}");
         }
         for (_, grounds) in GROUNDS {
             grounds.versions.parse::<Versions>().unwrap();

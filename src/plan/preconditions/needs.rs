@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::data_move::{TargetFacts, TargetQuery};
 use crate::facts::inventory::Damage;
-use crate::plan::base::input::Input;
+use crate::plan::base::input::{Input, MissingRelease};
 use crate::plan::base::releases;
-use crate::plan::base::releases::MissingRelease;
 use crate::plan::model::{Plan, Refusal, ReleasePin};
 use crate::plan::preconditions::past_changes::PastChanges;
 use crate::plan::preconditions::provenance::Provenance;
@@ -134,10 +133,14 @@ pub(crate) fn needs(releases: &Releases, lookups: &[Lookup]) -> Vec<Need> {
     releases.chain(lookups.iter().copied().map(Need::Lookup)).collect()
 }
 
-/// Fails with the refusals that no download would remove.
+/// Fails with the refusals that no download would remove or change.
 pub(crate) fn refused_anyway(mut refusals: Vec<Refusal>) -> PlanResult<()> {
     refusals.retain(|refusal| !refusal.is(PlanRule::ReleaseAvailable));
-    if refusals.is_empty() { Ok(()) } else { Err(refusals.into()) }
+    // How much space is missing is only known with the size of the release.
+    let counts_release = |refusal: &Refusal| {
+        [PlanRule::DiskStore, PlanRule::DiskBinary, PlanRule::DiskRoom].into_iter().any(|rule| refusal.is(rule))
+    };
+    if refusals.iter().all(counts_release) { Ok(()) } else { Err(refusals.into()) }
 }
 
 impl Gathered {
@@ -181,9 +184,10 @@ impl Gathered {
         let mut missing = Vec::new();
         for (version, arch) in wanted {
             pins.extend(self.releases.iter().find(|pin| pin.version == *version && pin.arch == *arch).cloned());
-            missing.extend(self.missing.iter().find(|release| release.version == *version && release.arch == *arch));
+            missing.extend(
+                self.missing.iter().find(|release| release.version == *version && release.arch == *arch).cloned(),
+            );
         }
-        let missing: Vec<String> = missing.into_iter().map(MissingRelease::to_exported).collect();
         Ok(plan(&Input { releases: &pins, missing_releases: &missing, ..*input }))
     }
 

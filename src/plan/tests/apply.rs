@@ -1,18 +1,14 @@
 //! The order of changes in `apply`, and what the planner asks for before it decides.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use super::builders::{Situation, healthy};
 use crate::diff::Diff;
-use crate::plan::base::releases::MissingRelease;
 use crate::plan::changes::membership::History;
 use crate::plan::commands::apply;
 use crate::plan::model::{Kind, Plan, Refusal};
 use crate::plan::preconditions::needs::{Gathered, Lookup, Need, NoPlan, PlanResult, ProofVerdict};
-use crate::plan::testing::KNOWLEDGE;
 use crate::plan::{Held, Input};
-use crate::site::Templates;
 use crate::units::MemberName;
 
 impl Situation {
@@ -23,46 +19,7 @@ impl Situation {
         verdicts: BTreeMap<MemberName, ProofVerdict>,
         planner: impl Fn(&Input<'_>, &Gathered) -> PlanResult<T>,
     ) -> (PlanResult<T>, Vec<Need>) {
-        let input = Input {
-            cluster: &self.cluster,
-            state_dir: Path::new("/srv/prod/.quorate"),
-            modules_dir: None,
-            templates: &Templates::default(),
-            inventory: &self.inventory,
-            knowledge: &KNOWLEDGE,
-            releases: &[],
-            missing_releases: &[],
-            held,
-            creation: self.creation,
-            cut_off: self.interrupted,
-            until: self.until,
-        };
-        let mut gathered = Gathered { controller_arch: "amd64".to_owned(), verdicts, ..Gathered::default() };
-        loop {
-            let needs = match planner(&input, &gathered) {
-                Err(NoPlan::Needs(needs)) if !matches!(needs[0], Need::Proof(..)) => needs,
-                outcome => return (outcome, gathered.met),
-            };
-            for need in needs {
-                assert!(!gathered.met.contains(&need), "the planner asks for {need:?} again");
-                if let Need::Release(version, arch) = need.clone() {
-                    match self.releases.iter().find(|pin| pin.version == version && pin.arch == arch) {
-                        Some(pin) => gathered.releases.push(pin.clone()),
-                        None => {
-                            let reason = format!("no source has {}", version.minor());
-                            gathered.missing.push(MissingRelease {
-                                version,
-                                arch,
-                                reason,
-                                was_rejected: false,
-                                took: Default::default(),
-                            });
-                        }
-                    }
-                }
-                gathered.met.push(need);
-            }
-        }
+        self.with_input(|input| crate::plan::testing::gathering(&Input { held, ..*input }, verdicts, planner))
     }
 
     pub(super) fn apply(&self, replace: &[&str]) -> (PlanResult, Vec<Need>) {

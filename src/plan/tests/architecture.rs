@@ -7,7 +7,8 @@ use crate::plan::model::{Action, Plan};
 use crate::spec::model::{SettingsPolicy, Verify};
 
 fn on(arch: &str, mut situation: Situation) -> Situation {
-    situation.releases = vec![pin(&situation.cluster.version.to_string(), arch)];
+    // The test restore runs on the controller.
+    situation.releases = [arch, "amd64"].map(|arch| pin(&situation.cluster.version.to_string(), arch)).into();
     situation.every_host(|host| arch.clone_into(&mut host.arch))
 }
 
@@ -66,7 +67,11 @@ fn an_adopted_member_needs_the_variable_or_a_rewrite() {
 fn a_test_restore_needs_the_release_of_the_controllers_architecture() {
     let upgrade = on("arm64", healthy("3.4.45").to("3.5.37"));
     let plan = upgrade.plan().unwrap();
-    assert_eq!(test_restore_releases(&plan, "amd64"), [(version("3.5.37"), "amd64".to_owned())].into());
+    assert_eq!(
+        plan.releases.iter().map(|pin| pin.arch.as_str()).collect::<std::collections::BTreeSet<_>>(),
+        ["amd64", "arm64"].into()
+    );
+    assert_eq!(test_restore_releases(&plan, "s390x"), [(version("3.5.37"), "s390x".to_owned())].into());
     assert!(test_restore_releases(&plan, "arm64").is_empty());
     let without = upgrade.declared(|cluster| cluster.backup.verify = Verify::Hash).plan().unwrap();
     assert!(test_restore_releases(&without, "amd64").is_empty());

@@ -4,6 +4,7 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use crate::etcd::{Denial, EtcdError};
+use crate::facts::inventory::IllHealth;
 use crate::spec::model::{Users, Verify};
 use crate::units::Hinted;
 
@@ -31,7 +32,7 @@ fn user_without_permission_is_refused() {
     let denied = with_authentication().with_a_user().etcd("m1", |etcd| {
         etcd.denied = Some(denial().to_string());
         etcd.denied_hints = denial().hints();
-        etcd.unhealthy = Some("its keys cannot be counted".to_owned());
+        etcd.unhealthy = Some(IllHealth::Reported("its keys cannot be counted".to_owned()));
     });
     assert_snapshot!(denied.refused("let-in"));
     denied.refused_by(&["let-in"]);

@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use crate::facts::inventory::IllHealth;
 use crate::facts::inventory::*;
 use crate::facts::raft::{RaftMembers, RaftProgress, Roles};
 use crate::knowledge::Feature;
-use crate::plan::commands::decision::Decision as _;
 use crate::plan::model::{Plan, Refusal, ReleasePin};
 pub use crate::plan::testing::*;
-use crate::plan::{Creation, Held, Input, plan};
+use crate::plan::{Creation, Held, Input};
 use crate::runtime::Templates;
 use crate::spec::model::*;
 use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, RaftTerm, Revision, Sha256, Version};
@@ -21,7 +21,7 @@ pub struct Situation {
     pub cluster: Cluster,
     pub inventory: Inventory,
     pub releases: Vec<ReleasePin>,
-    pub missing: Vec<String>,
+    pub missing: Vec<crate::plan::MissingRelease>,
     pub held: Option<Held>,
     pub creation: Creation,
     pub interrupted: bool,
@@ -266,7 +266,18 @@ impl Situation {
 
     pub fn release_missing(mut self, why: &str) -> Self {
         self.releases.clear();
-        self.missing = vec![why.to_owned()];
+        let version = self.cluster.version.to_string();
+        self.lacks_release(&version, "amd64", why)
+    }
+
+    pub fn lacks_release(mut self, release: &str, arch: &str, why: &str) -> Self {
+        self.missing.push(crate::plan::MissingRelease {
+            version: version(release),
+            arch: arch.to_owned(),
+            reason: why.to_owned(),
+            was_rejected: false,
+            took: Default::default(),
+        });
         self
     }
 }
@@ -394,7 +405,7 @@ impl Situation {
     pub fn without_leader(self) -> Self {
         self.every_etcd(|etcd| {
             etcd.leader = None;
-            etcd.unhealthy = Some("{\"health\": \"false\"}".to_owned());
+            etcd.unhealthy = Some(IllHealth::Reported("{\"health\": \"false\"}".to_owned()));
         })
     }
 
@@ -458,14 +469,14 @@ pub fn unwrapped(text: &str) -> String {
 
 /// The plan as `-verbose` shows it. Also checks its JSON against the schema.
 pub fn render_plan(plan: &Plan) -> String {
-    let _ = json_line(&plan_json(plan));
+    let _ = json_line(&plan_json(plan, None));
     verbose_plan_text(plan, Style::plain(100))
 }
 
 /// Planning and its results.
 impl Situation {
     pub fn plan(&self) -> Result<Plan, Vec<Refusal>> {
-        self.with_input(|input| plan(input)?.reviewed(input))
+        self.with_input(crate::plan::testing::plan_apply)
     }
 
     pub fn with_input<T>(&self, decide: impl FnOnce(&Input<'_>) -> T) -> T {
@@ -506,6 +517,21 @@ impl Situation {
         let actual: Vec<&str> = refusals.iter().map(|refusal| refusal.rule.as_str()).collect();
         assert_eq!(actual, rules, "{text}");
         text
+    }
+
+    /// Asserts that the first stage only starts these members, because the rest has to wait for them.
+    #[track_caller]
+    pub fn starts_first(&self, expected: &[&str]) -> Plan {
+        let plan = self.plan().unwrap();
+        let actions: Vec<_> = plan.steps().map(|step| &step.action).collect();
+        let [crate::plan::model::Action::StartTogether { members }] = actions[..] else { panic!("{actions:?}") };
+        assert_eq!(members.iter().map(|name| name.as_str()).collect::<Vec<_>>(), expected);
+        plan
+    }
+
+    /// The stopped members exit at every start, so starting them is no cure.
+    pub fn exiting_at_start(self) -> Self {
+        self.every_host(|host| host.crash = Some(crate::knowledge::Crash::DatabaseDamaged))
     }
 
     /// Returns the refusal as text, and asserts that it is the only one.

@@ -189,13 +189,14 @@ pub(super) fn created(members: &[&str], has_data: bool) -> Situation {
     let plan = empty.plan().unwrap();
     // The state directory records the interrupted run.
     empty.creation = if has_data { Creation::NotKnown } else { Creation::CutOff };
-    let template: MemberFacts = healthy("3.5.37").inventory.members[0].host.known().unwrap().member.clone().unwrap();
+    let running = healthy("3.5.37").inventory;
     let unit = healthy("3.5.37").inventory.members[0].host.known().unwrap().unit.clone();
     plan.steps().fold(empty, |created, step| match &step.action {
         Action::CreateMember(create) if members.contains(&create.member.as_str()) => {
             created.host(create.member.as_str(), |host| {
                 host.unit.clone_from(&unit);
-                let mut facts = template.clone();
+                let template = running.member(&create.member).unwrap().host.known().unwrap();
+                let mut facts: MemberFacts = template.member.clone().unwrap();
                 facts.args.clone_from(&create.args);
                 facts.data_dir.has_member = has_data;
                 host.member = Some(facts);
@@ -258,7 +259,8 @@ fn stopped_cluster_above_the_declared_minor_is_started_unchanged() {
     assert!(matches!(actions.as_slice(), [Action::StartTogether { members }] if members.len() == 3), "{actions:?}");
     assert_eq!((plan.kind, plan.summary.to), (Kind::Upgrade, version("3.6.18")));
     assert!(plan.warnings.iter().any(|warning| warning.rule == "members-above"));
-    let refusals = above("3.4.45").plan().unwrap_err();
+    assert_eq!(above("3.4.45").starts_first(&NAMES).summary.to, version("3.6.18"));
+    let refusals = above("3.4.45").exiting_at_start().plan().unwrap_err();
     assert!(refusals.iter().any(|refusal| refusal.rule == "cluster-answers"), "{refusals:?}");
 }
 
@@ -286,14 +288,15 @@ fn a_member_that_lost_its_data_while_all_are_down_is_not_started_empty() {
     let mut lost = created(&NAMES, true).host("m2", |host| {
         host.member.as_mut().unwrap().data_dir.has_member = false;
     });
-    assert_snapshot!(lost.refused("member-found"));
+    lost.starts_first(&["m1", "m3"]);
+    assert_snapshot!(lost.clone().exiting_at_start().refused("member-found"));
     // A creation that was interrupted during the first start leaves the same state.
     lost.creation = Creation::CutOff;
     assert!(lost.plan().unwrap().steps().any(|step| matches!(step.action, Action::StartTogether { .. })));
     lost.creation = Creation::Started;
     lost.plan().unwrap();
     // No run has observed the cluster since, but the other members' data shows that it has served.
-    lost.facts("m1", |facts| facts.data_dir.has_served = true).refused("member-found");
+    lost.facts("m1", |facts| facts.data_dir.has_served = true).starts_first(&["m1", "m3"]);
 }
 
 /// An unmounted disk looks the same as one that never had data.
@@ -332,12 +335,16 @@ fn a_cluster_that_has_served_is_not_created_again() {
 
 #[test]
 fn a_created_cluster_that_is_down_and_a_higher_version() {
-    assert_snapshot!(created(&NAMES, true).to("3.6.18").refused("cluster-answers"));
+    let down = created(&NAMES, true).to("3.6.18");
+    assert_eq!(down.starts_first(&NAMES).summary.to, version("3.5.37"));
+    assert_snapshot!(down.exiting_at_start().refused("cluster-answers"));
 }
 
 #[test]
 fn absent_member_while_others_have_data() {
-    assert_snapshot!(created(&["m1", "m2"], true).refused("member-found"));
+    let partial = created(&["m1", "m2"], true);
+    partial.starts_first(&["m1", "m2"]);
+    assert_snapshot!(partial.exiting_at_start().refused("member-found"));
 }
 
 #[test]

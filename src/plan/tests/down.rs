@@ -3,7 +3,7 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use crate::facts::inventory::Observed;
+use crate::facts::inventory::{IllHealth, Observed};
 use crate::plan::model::Action;
 use crate::units::Bytes;
 
@@ -12,7 +12,8 @@ fn member_down_before_the_first_rung_is_refused() {
     let ended = healthy("3.1.20").to("3.2.32").down("m3").host("m3", |host| {
         host.ended = Some("the kernel killed it: out of memory".to_owned());
     });
-    assert_snapshot!(ended.refused("members-healthy"));
+    assert_eq!(ended.starts_first(&["m3"]).goal().to_string(), "3.2.32");
+    assert_snapshot!(ended.exiting_at_start().refused("members-healthy"));
 }
 
 /// A run from another machine stopped it, as the staged release on the host shows.
@@ -101,13 +102,15 @@ fn two_members_down_where_nothing_is_to_be_upgraded() {
 fn one_member_down_and_one_unresponsive_leave_no_leader() {
     let mut one = healthy("3.1.20").to("3.2.32").without_leader().down("m1");
     one.view("m3").etcd = Observed::Unknown { why: "http://10.0.0.13:2379: no response within 5s".to_owned() };
-    one.refused_by(&["member-answers", "members-healthy"]);
+    one.starts_first(&["m1"]);
+    one.exiting_at_start().refused_by(&["member-answers", "members-healthy"]);
 }
 
 #[test]
 fn all_members_down() {
     let none = NAMES.iter().fold(healthy("3.1.20").to("3.2.32"), |none, member| none.down(member));
-    assert_snapshot!(none.refused("cluster-answers"));
+    assert_eq!(none.starts_first(&NAMES).summary.to.to_string(), "3.1.20");
+    assert_snapshot!(none.exiting_at_start().refused("cluster-answers"));
 }
 
 #[test]
@@ -163,8 +166,9 @@ fn members_disagree_on_the_leader() {
 
 #[test]
 fn a_member_is_unhealthy() {
-    let unhealthy =
-        healthy("3.1.20").to("3.2.32").etcd("m3", |etcd| etcd.unhealthy = Some("{\"health\": \"false\"}".into()));
+    let unhealthy = healthy("3.1.20")
+        .to("3.2.32")
+        .etcd("m3", |etcd| etcd.unhealthy = Some(IllHealth::Reported("{\"health\": \"false\"}".into())));
     assert_snapshot!(unhealthy.refused("members-healthy"));
 }
 
@@ -172,7 +176,7 @@ fn a_member_is_unhealthy() {
 fn there_is_no_space_left_in_the_quota() {
     let full = healthy("3.3.27").to("3.4.45").alarm("NOSPACE", 2);
     // From 3.3 on, members report unhealthy while an alarm is active, so that is not a separate refusal.
-    let full = full.every_etcd(|etcd| etcd.unhealthy = Some("{\"health\":\"false\"}".to_owned()));
+    let full = full.every_etcd(|etcd| etcd.unhealthy = Some(IllHealth::Reported("{\"health\":\"false\"}".to_owned())));
     assert_snapshot!(full.refused("no-alarm"));
 }
 

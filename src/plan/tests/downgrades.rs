@@ -6,9 +6,8 @@ use insta::assert_snapshot;
 use super::builders::*;
 use super::settings::write_args_to_unit;
 use crate::facts::inventory::{MemberFacts, OptionSource};
-use crate::plan::changes::versions::multi_version;
+use crate::plan::changes::versions::{multi_version, wanted_releases};
 use crate::plan::model::{Action, Kind, Plan};
-use crate::plan::wanted_releases;
 use crate::spec::model::{HoldPoint, SettingsPolicy, Verify};
 use crate::units::{Minor, Version};
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::builders::*;
+use crate::facts::inventory::IllHealth;
 use crate::plan::Held;
 use crate::plan::changes::maintenance::{self, Job};
 use crate::plan::model::{FirstMemberHold, PausedPass, Plan, StageSubject};
@@ -77,7 +78,9 @@ fn there_is_no_pause_without_the_attribute_or_without_a_second_member() {
 fn repairs_and_unattended_jobs_never_pause() {
     let case = holding(healthy("3.5.37"));
     let unattended = Plan { is_unattended: true, ..job_plan(&case, DEFRAG) };
-    let full = case.alarm("NOSPACE", 1).every_etcd(|etcd| etcd.unhealthy = Some("ALARM NOSPACE".to_owned()));
+    let full = case
+        .alarm("NOSPACE", 1)
+        .every_etcd(|etcd| etcd.unhealthy = Some(IllHealth::Reported("ALARM NOSPACE".to_owned())));
     for plan in [unattended, job_plan(&full, DEFRAG)] {
         assert_eq!(with_hold(plan, None).hold_after, None);
     }

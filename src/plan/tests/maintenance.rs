@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::builders::*;
 use crate::execute::engine::{Directive, Engine};
-use crate::facts::inventory::PodFacts;
+use crate::facts::inventory::{IllHealth, PodFacts};
 use crate::journal::Entry;
 use crate::plan::changes::maintenance::{self, Job};
 use crate::plan::commands::leftovers::{PastRun, needed_runs};
@@ -68,7 +68,7 @@ fn full(case: Situation) -> Situation {
     case.alarm("NOSPACE", 1).every_etcd(|etcd| {
         etcd.db_size = Some(Bytes::mebi(2049));
         etcd.db_size_in_use = Some(Bytes::mebi(2040));
-        etcd.unhealthy = Some("ALARM NOSPACE".to_owned());
+        etcd.unhealthy = Some(IllHealth::Reported("ALARM NOSPACE".to_owned()));
     })
 }
 

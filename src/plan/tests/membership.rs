@@ -32,7 +32,9 @@ fn a_declared_member_that_the_cluster_has_removed() {
 #[test]
 fn stopped_member_has_another_name_in_etcd() {
     let named = |etcd: &mut EtcdFacts| etcd.members[2].name = "db-c".to_owned();
-    assert_snapshot!(healthy("3.1.20").to("3.2.32").down("m3").every_etcd(named).refused("member-named"));
+    assert_snapshot!(
+        healthy("3.1.20").to("3.2.32").down("m3").every_etcd(named).exiting_at_start().refused("member-named")
+    );
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Adding, removing and replacing members.
 
 use super::builders::*;
-use crate::facts::inventory::{Device, Observed};
+use crate::facts::inventory::{Device, IllHealth, Observed};
 use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::options::Sources;
 use crate::plan::changes::membership;
@@ -364,7 +364,7 @@ fn the_forecast_has_the_paths_of_a_new_member() {
 #[test]
 fn a_corrupt_member_leaves_before_its_alarm_is_disarmed() {
     let corrupt = healthy("3.5.37").managed().alarm("CORRUPT", 3);
-    let corrupt = corrupt.every_etcd(|etcd| etcd.unhealthy = Some("ALARM CORRUPT".to_owned()));
+    let corrupt = corrupt.every_etcd(|etcd| etcd.unhealthy = Some(IllHealth::Reported("ALARM CORRUPT".to_owned())));
     assert_eq!(outline(&corrupt.changed(&["m3"])), "remove m3, retire m3, disarm, backup m2, create m3, join m3");
     assert_eq!(corrupt.rules_against(&["m1"]), ["no-alarm"]);
     let interrupted = corrupt.down("m3").unlisted("m3").interrupted();
@@ -374,7 +374,9 @@ fn a_corrupt_member_leaves_before_its_alarm_is_disarmed() {
 #[test]
 fn a_dead_member_leaves_before_one_that_only_reports_an_alarm() {
     let alarmed = healthy("3.5.37").managed().down("m3").alarm("CORRUPT", 3);
-    let plan = alarmed.every_etcd(|etcd| etcd.unhealthy = Some("ALARM CORRUPT".to_owned())).changed(&["m1", "m3"]);
+    let plan = alarmed
+        .every_etcd(|etcd| etcd.unhealthy = Some(IllHealth::Reported("ALARM CORRUPT".to_owned())))
+        .changed(&["m1", "m3"]);
     assert!(outline(&plan).starts_with("remove m3, retire m3, remove m1"), "{}", outline(&plan));
 }
 
@@ -425,7 +427,8 @@ fn an_outdated_initial_cluster_is_rewritten_where_that_is_allowed() {
 #[test]
 fn a_member_is_replaced_under_a_no_space_alarm() {
     let full = healthy("3.5.37").managed().down("m3").alarm("NOSPACE", 1);
-    let plan = full.every_etcd(|etcd| etcd.unhealthy = Some("ALARM NOSPACE".to_owned())).changed(&["m3"]);
+    let plan =
+        full.every_etcd(|etcd| etcd.unhealthy = Some(IllHealth::Reported("ALARM NOSPACE".to_owned()))).changed(&["m3"]);
     assert!(warns(&plan, "quota-room") && plan.tolerates_no_space());
     assert!(!healthy("3.5.37").managed().down("m3").changed(&["m3"]).tolerates_no_space());
 }

@@ -99,8 +99,8 @@ fn intermediate_release_too_old() {
 
 #[test]
 fn intermediate_release_unavailable() {
-    let mut lacks = healthy("3.1.20").to("3.3.27");
-    lacks.missing = vec!["https://mirror.example/etcd-v3.2.32-linux-amd64.tar.gz: 404".to_owned()];
+    let why = "https://mirror.example/etcd-v3.2.32-linux-amd64.tar.gz: 404";
+    let lacks = healthy("3.1.20").to("3.3.27").lacks_release("3.2.32", "amd64", why);
     assert_snapshot!(lacks.refused("release-available"));
     // If a member already runs that release, no other can be substituted.
     let mut half_way = healthy("3.1.20").to("3.3.27").runs("m1", "3.2.32");

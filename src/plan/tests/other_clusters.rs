@@ -9,10 +9,11 @@ use super::restores::{RestoreCase, backup, restore};
 use super::rollback::{completed, kept, mixed, rollback_of};
 use crate::facts::survey::Survey;
 use crate::plan::base::findings::Findings;
+use crate::plan::commands::backup;
 use crate::plan::commands::restore::Begin;
 use crate::plan::model::{Action, BackupAction, CheckOutcome, Refusal, ReplacementPhase};
 use crate::plan::preconditions::checks::health;
-use crate::plan::{Creation, Input, plan_backup};
+use crate::plan::{Creation, Input};
 use crate::runtime::Templates;
 use crate::units::{ClusterId, Revision};
 
@@ -22,7 +23,7 @@ fn tied(version: &str) -> Situation {
 }
 
 pub(super) fn backed_up(case: &Situation) -> Result<BackupAction, Vec<Refusal>> {
-    let planned = plan_backup(&Input {
+    let planned = backup::plan(&Input {
         cluster: &case.cluster,
         state_dir: Path::new("/srv/prod/.quorate"),
         modules_dir: None,
@@ -48,7 +49,9 @@ pub(super) fn backed_up(case: &Situation) -> Result<BackupAction, Vec<Refusal>> 
 #[test]
 fn member_of_another_cluster_is_the_only_refusal() {
     healthy("3.1.20").to("3.2.32").in_other_cluster("m3").refused("one-cluster");
-    healthy("3.1.20").to("3.2.32").in_other_cluster("m1").down("m3").interrupted().refused("one-cluster");
+    let without_quorum = healthy("3.1.20").to("3.2.32").in_other_cluster("m1").down("m3").interrupted();
+    without_quorum.starts_first(&["m3"]);
+    without_quorum.exiting_at_start().refused("one-cluster");
     tied("3.1.20").to("3.2.32").refused("one-cluster");
 }
 

@@ -6,8 +6,8 @@ use super::builders::*;
 use crate::drift::Check;
 use crate::facts::inventory::{Observed, OwningPackage, PackageManager};
 use crate::plan::base::basis;
+use crate::plan::changes::versions::wanted_releases;
 use crate::plan::model::{Action, Plan};
-use crate::plan::wanted_releases;
 
 const OLD: &str = "3.4.23";
 const NEW: &str = "3.5.37";
@@ -95,7 +95,7 @@ fn members_without_quorum_are_all_repaired_before_they_start_together() {
     let planned = changes(&data_of("3.5").plan().unwrap());
     assert_eq!(planned[2..], ["repair m3 to 3.5.37", "start 3 together"]);
     // This cluster was never upgraded. A repair would upgrade it without a backup.
-    data_of("3.4").refused("cluster-answers");
+    assert_eq!(data_of("3.4").starts_first(&["m1", "m2", "m3"]).summary.to.to_string(), OLD);
 }
 
 #[test]

@@ -181,11 +181,14 @@ proptest! {
         prop_assert_eq!(bytes(&situation), bytes(&situation.clone()));
     }
 
-    /// No spec produces a plan for a cluster with an unreachable host.
+    /// While a host is unreachable, no spec leads to more than the start of stopped members.
     #[test]
-    fn unreachable_host_is_always_refused(situation in situation(), number in 0..7_usize) {
+    fn an_unreachable_host_allows_only_starts(situation in situation(), number in 0..7_usize) {
         let name = situation.inventory.members[number % situation.inventory.members.len()].name.to_string();
-        prop_assert!(situation.unreachable(&name).plan().is_err());
+        if let Ok(plan) = situation.unreachable(&name).plan() {
+            prop_assert!(plan.later.is_empty());
+            prop_assert_eq!(plan.subject(), crate::plan::model::StageSubject::Start);
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 
 use super::builders::*;
-use crate::facts::inventory::{HostFacts, NextStart, Observed, OptionSource, SnapFile};
+use crate::facts::inventory::{HostFacts, IllHealth, NextStart, Observed, OptionSource, SnapFile};
 use crate::spec::model::{HoldPoint, OnFailure, Toggle, Verify};
 use crate::units::{Bytes, ClusterId, RaftIndex, Revision, Span};
 
@@ -322,7 +322,7 @@ impl MemberChange {
         match self {
             Self::Leader(0) => etcd.leader = None,
             Self::Leader(number) => etcd.leader = Some(member_id(*number)),
-            Self::Unhealthy => etcd.unhealthy = Some("no".to_owned()),
+            Self::Unhealthy => etcd.unhealthy = Some(IllHealth::Reported("no".to_owned())),
             Self::List(0) => etcd.members.clear(),
             Self::List(number) => etcd.members.push(listed(usize::from(*number) + 3)),
             Self::DbSize(size) => etcd.db_size = Some(Bytes(*size)),

@@ -21,7 +21,7 @@ fn a_member_newer_than_declared() {
 
 #[test]
 fn member_on_neither_the_live_nor_the_declared_minor() {
-    let mixed = healthy("3.1.20").to("3.1.20").runs("m3", "3.2.32");
+    let mixed = healthy("3.1.20").to("3.1.20").runs("m3", "3.3.27");
     assert_snapshot!(mixed.refused("members-near-cluster-version"));
 }
 
@@ -81,13 +81,12 @@ fn hosts_of_two_architectures_and_a_release_for_one() {
 #[test]
 fn unverified_checksum() {
     let mut first = healthy("3.1.20").to("3.2.32");
-    first.releases[0].checked = "first-use".to_owned();
+    first.releases[0].checked = crate::units::Verification::FirstUse;
     assert_snapshot!(first.planned());
 }
 
 impl Situation {
-    fn release_missing_for(mut self, arch: &str) -> Self {
-        self.missing = vec![format!("https://mirror.example has no etcd 3.2.32 for linux-{arch}")];
-        self
+    fn release_missing_for(self, arch: &str) -> Self {
+        self.lacks_release("3.2.32", arch, &format!("https://mirror.example has no etcd 3.2.32 for linux-{arch}"))
     }
 }

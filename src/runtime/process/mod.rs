@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use super::create::CREATE_DEADLINE;
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
+use super::member_runtime::CREATE_DEADLINE;
 use super::restart_timer::{self, Comeback, SavedScript, TimerRequest};
 use super::service::{LAST_LINES, parse_state, start_deadline, started, stopped};
 use super::{
     CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, RetiredService, Room, START_WATCH,
-    StartOutcome, StopOutcome, Templates, Trial, TrialOutcome, log, member_args, staged_path, store_dir,
+    StartOutcome, StopOutcome, Templates, Trial, TrialOutcome, layout, log, member_args, staged_path,
 };
 use crate::host::Host;
 use crate::runtime::response::run_script;
@@ -87,20 +87,14 @@ impl MemberRuntime for ProcessMember<'_> {
 
     fn create<'a>(&'a self, spec: &'a CreateSpec, _templates: &'a Templates) -> HostCall<'a, ()> {
         Box::pin(async move {
-            let staged = staged_path(&store_dir(&spec.runtime)?, &spec.version, "etcd");
+            let staged = staged_path(&layout(&spec.runtime).store_dir()?, &spec.version, "etcd");
             // The plan's description decides what is written, not what was observed.
-            let data_dir = spec.site()?.data_dir;
+            let data_dir = spec.locate()?.data_dir;
             let words = member_args(spec)?.join("\n");
             let environment = spec.environment()?.join("\n");
             let args = [self.dir, &data_dir, &staged, &words, &environment];
             run_script(self.host, scripts::CREATE_PROCESS, &args, CREATE_DEADLINE).await.map(drop)
         })
-    }
-
-    fn remove(&self) -> HostCall<'_, ()> {
-        Box::pin(
-            async move { run_script(self.host, scripts::REMOVE_PROCESS, &[self.dir], CREATE_DEADLINE).await.map(drop) },
-        )
     }
 
     /// A plain process is never adopted, so its whole directory is moved.

@@ -319,10 +319,6 @@ impl MemberRuntime for SetMember<'_> {
         Box::pin(async move { Err(self.not_created_here()) })
     }
 
-    fn remove(&self) -> HostCall<'_, ()> {
-        Box::pin(async move { Err(self.not_created_here()) })
-    }
-
     /// Its pod stays stopped until it joins again, or until the end of the run scales the StatefulSet down.
     fn retire<'a>(&'a self, at: DataPaths<'a>, _service: RetiredService, id: &'a str) -> HostCall<'a, Vec<String>> {
         Box::pin(async move {

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use super::create::CREATE_DEADLINE;
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
 use super::image::ImageInstaller;
+use super::member_runtime::CREATE_DEADLINE;
 use super::response::{Response, run_script};
 use super::restart_timer::{self, Comeback, SavedScript, TimerRequest};
 use super::scripts::Text;
@@ -122,19 +122,9 @@ impl MemberRuntime for PodMember<'_> {
             let name = self.installer.staged_image(&staged).await?;
             let text = render_manifest(spec)?.replace(image::MASK, &name);
             // The plan's description decides what is written, not what was observed.
-            let site = spec.site()?;
+            let site = spec.locate()?;
             let args = [site.binary.as_str(), &site.data_dir, &text];
             run_script(self.installer.host, scripts::CREATE_POD, &args, CREATE_DEADLINE).await.map(drop)
-        })
-    }
-
-    fn remove(&self) -> HostCall<'_, ()> {
-        Box::pin(async move {
-            Err(RuntimeError::invalid(
-                "member",
-                &self.site.binary,
-                "is run by the kubelet, so quorate does not remove it",
-            ))
         })
     }
 

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use super::create::CREATE_DEADLINE;
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
+use super::member_runtime::CREATE_DEADLINE;
 use super::restart_timer::{self, Comeback, SavedScript, TIMER_WATCH, TimerRequest};
 use super::service::{LAST_LINES, parse_state, start_deadline, started, stopped};
 use super::{
     CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, RetiredService, Room, START_WATCH,
-    StartOutcome, StopOutcome, Trial, TrialOutcome, log, staged_path, store_dir,
+    StartOutcome, StopOutcome, Trial, TrialOutcome, layout, log, staged_path,
 };
 use crate::host::Host;
 use crate::runtime::response::run_script;
@@ -117,12 +117,12 @@ impl MemberRuntime for SystemdMember<'_> {
             let Runtime::Systemd(systemd) = &spec.runtime else {
                 return Err(RuntimeError::invalid("unit", self.unit, "does not belong to a plain process"));
             };
-            let store = store_dir(&spec.runtime)?;
+            let store = layout(&spec.runtime).store_dir()?;
             let staged = PROGRAMS.map(|program| staged_path(&store, &spec.version, program));
             // The plan's description decides what is written, not what was observed.
             let unit = systemd.unit.as_str();
-            let data_dir = spec.site()?.data_dir;
-            let text = templates.render_unit(spec)?;
+            let data_dir = spec.locate()?.data_dir;
+            let text = templates.render(spec)?;
             let file = format!("{UNIT_DIR}/{unit}");
             let bin_dir = check_path("binary directory", &systemd.bin_dir)?;
             let mut args = vec![unit, &file, text.trim_end(), check_user(systemd)?, &data_dir, &bin_dir];
@@ -134,12 +134,6 @@ impl MemberRuntime for SystemdMember<'_> {
                 args.extend([*program, source.as_str()]);
             }
             run_script(self.host, scripts::CREATE_SYSTEMD, &args, CREATE_DEADLINE).await.map(drop)
-        })
-    }
-
-    fn remove(&self) -> HostCall<'_, ()> {
-        Box::pin(async move {
-            Err(RuntimeError::invalid("member", &self.site.binary, "is run by systemd, so quorate does not remove it"))
         })
     }
 

@@ -43,6 +43,11 @@ fn assert_no_partial_files(fixture: &Fixture) {
     }
 }
 
+async fn swap_binary(host: &crate::host::Host, swap: &Swap) -> Result<(SwapState, PreparedSwap), RuntimeError> {
+    let prepared = prepare_swap(host, swap, None).await?;
+    Ok((commit_swap(host, &prepared).await?, prepared))
+}
+
 #[tokio::test]
 async fn a_file_is_replaced_in_one_rename_and_keeps_its_owner_and_mode() {
     let fixture = Fixture::new().await;

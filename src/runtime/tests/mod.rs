@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 use crate::host::Host;
-use crate::runtime::{MemberNow, Site};
+use crate::runtime::{CreateSpec, KnownPaths, MemberNow, RuntimeError, Site, Templates, member_runtime};
 use crate::spec::model::{Become, Connection, Process};
 use crate::units::Sha256;
 
@@ -56,7 +56,7 @@ impl Fixture {
     }
 
     fn site(&self) -> Site {
-        Site::process(&self.runtime(), &"m1".parse().unwrap(), None, None).unwrap()
+        crate::site::Layout::site(&self.runtime(), &"m1".parse().unwrap(), KnownPaths::default()).unwrap()
     }
 
     /// Creates a member whose `etcd` is a shell that runs `script`.
@@ -104,7 +104,7 @@ async fn until<T>(what: &str, mut poll: impl AsyncFnMut() -> Option<T>) -> T {
 
 async fn stopped(host: &Host, site: &Site) -> Option<crate::runtime::Exit> {
     until("the member has exited", async || {
-        match crate::runtime::is_running(host, site, crate::runtime::Digest::Skip).await.unwrap() {
+        match member_runtime(host, site).is_running(crate::runtime::Digest::Skip).await.unwrap() {
             // The supervisor records the exit status a moment after the process exits.
             MemberNow::Stopped { last_exit, .. } => last_exit.map(Some),
             MemberNow::Running(_) => None,
@@ -133,4 +133,10 @@ impl Drop for SmallDisk {
     fn drop(&mut self) {
         let _ = std::process::Command::new("umount").arg("-l").arg(&self.path).status();
     }
+}
+
+async fn create(host: &Host, spec: &CreateSpec, templates: &Templates) -> Result<Site, RuntimeError> {
+    let site = spec.locate()?;
+    member_runtime(host, &site).create(spec, templates).await?;
+    Ok(site)
 }

@@ -20,7 +20,7 @@ fn running(outcome: StartOutcome) -> Started {
 }
 
 async fn now(fixture: &Fixture, site: &Site) -> ProcessNow {
-    match is_running(&fixture.host, site, Digest::Compute).await.unwrap() {
+    match member_runtime(&fixture.host, site).is_running(Digest::Compute).await.unwrap() {
         MemberNow::Running(now) => now,
         MemberNow::Stopped { last_exit, .. } => panic!("it is not running: {last_exit:?}"),
     }
@@ -38,9 +38,9 @@ async fn serving(fixture: &Fixture) {
 async fn starts_once_shows_what_runs_and_stops_cleanly() {
     let fixture = Fixture::new().await;
     let site = fixture.stand_in(SERVES);
-    let first = running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    let first = running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap());
     assert!(!first.already);
-    let again = running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    let again = running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap());
     assert_eq!((again.pid, again.started, again.already), (first.pid, first.started, true));
 
     serving(&fixture).await;
@@ -50,13 +50,15 @@ async fn starts_once_shows_what_runs_and_stops_cleanly() {
     assert!(!process.exe_replaced);
     assert_eq!(process.exe_sha256, Some(digest_of(site.binary.as_ref())));
 
-    let StopOutcome::Stopped { exit, took } = stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap() else {
+    let StopOutcome::Stopped { exit, took } =
+        member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap()
+    else {
         panic!("it was not stopped")
     };
     assert_eq!(exit, Some(Exit::Signal(15)));
     assert!(took < LONG);
     assert_eq!(
-        stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap(),
+        member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap(),
         StopOutcome::AlreadyStopped { last_exit: exit }
     );
 }
@@ -65,7 +67,7 @@ async fn starts_once_shows_what_runs_and_stops_cleanly() {
 async fn the_running_binary_is_identified_after_its_file_is_replaced() {
     let fixture = Fixture::new().await;
     let site = fixture.stand_in(SERVES);
-    running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap());
     serving(&fixture).await;
     let old = digest_of(site.binary.as_ref());
     program(&fixture.path("fresh"), "new build");
@@ -73,21 +75,21 @@ async fn the_running_binary_is_identified_after_its_file_is_replaced() {
     let process = now(&fixture, &site).await;
     assert!(process.exe_replaced);
     assert_eq!(process.exe_sha256, Some(old));
-    stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap();
+    member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap();
 }
 
 #[tokio::test]
 async fn a_death_at_start_comes_with_its_status_and_last_lines() {
     let fixture = Fixture::new().await;
     let site = fixture.stand_in("echo first; printf 'flag provided but not defined: \\033[31m-x\\n'; exit 2");
-    let StartOutcome::Died(death) = start(&fixture.host, &site, LONG).await.unwrap() else {
+    let StartOutcome::Died(death) = member_runtime(&fixture.host, &site).start(LONG).await.unwrap() else {
         panic!("it is still running")
     };
     assert_eq!(death.exit, Some(Exit::Code(2)));
     assert_eq!(death.log, ["first", "flag provided but not defined: \\u{1b}[31m-x"]);
     // The next crash reports only its own lines.
     fs::write(fixture.path("run/m1/args"), "-c\necho second; kill -9 $$\n").unwrap();
-    let StartOutcome::Died(death) = start(&fixture.host, &site, LONG).await.unwrap() else {
+    let StartOutcome::Died(death) = member_runtime(&fixture.host, &site).start(LONG).await.unwrap() else {
         panic!("it is still running")
     };
     assert_eq!((death.exit, death.log), (Some(Exit::Signal(9)), vec!["second".to_owned()]));
@@ -98,16 +100,16 @@ async fn a_death_at_start_comes_with_its_status_and_last_lines() {
 async fn a_process_that_ignores_sigterm_is_reported_and_not_killed() {
     let fixture = Fixture::new().await;
     let site = fixture.stand_in("trap '' TERM; echo serving; while [ ! -e stop-now ]; do sleep 0.02; done");
-    let started = running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    let started = running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap());
     serving(&fixture).await;
-    let outcome = stop(&fixture.host, &site, Duration::from_millis(100), Room::Whatever).await.unwrap();
+    let outcome = member_runtime(&fixture.host, &site).stop(Duration::from_millis(100), Room::Whatever).await.unwrap();
     assert!(matches!(outcome, StopOutcome::StillAlive { pid, .. } if pid == started.pid), "{outcome:?}");
     assert_eq!(now(&fixture, &site).await.pid, started.pid);
     // A suspended process does not handle the signal.
     let signal =
         |name: &str| std::process::Command::new("kill").args([name, &started.pid.to_string()]).status().unwrap();
     signal("-STOP");
-    let outcome = stop(&fixture.host, &site, Duration::from_millis(100), Room::Whatever).await.unwrap();
+    let outcome = member_runtime(&fixture.host, &site).stop(Duration::from_millis(100), Room::Whatever).await.unwrap();
     assert!(matches!(outcome, StopOutcome::StillAlive { suspended: true, .. }), "{outcome:?}");
     signal("-CONT");
     fs::write(fixture.path("run/m1/stop-now"), "").unwrap();
@@ -122,14 +124,14 @@ async fn a_reused_pid_is_never_signaled() {
     let own = std::process::id();
     fs::write(fixture.path("run/m1/pid"), format!("{own}\n1\n")).unwrap();
     assert_eq!(
-        stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap(),
+        member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap(),
         StopOutcome::AlreadyStopped { last_exit: None }
     );
     let stat = fs::read_to_string("/proc/self/stat").unwrap();
     let started = stat.rsplit(") ").next().unwrap().split(' ').nth(19).unwrap().to_owned();
     fs::write(fixture.path("run/m1/pid"), format!("{own}\n{started}\n")).unwrap();
     assert_eq!(
-        stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap(),
+        member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap(),
         StopOutcome::AlreadyStopped { last_exit: None }
     );
 }
@@ -138,14 +140,17 @@ async fn a_reused_pid_is_never_signaled() {
 async fn a_lost_or_garbled_pid_file_does_not_hide_the_process() {
     let fixture = Fixture::new().await;
     let site = fixture.stand_in(SERVES);
-    let started = running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    let started = running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap());
     serving(&fixture).await;
     for text in ["", "nonsense\n$(id)\n", "1\n"] {
         fs::write(fixture.path("run/m1/pid"), text).unwrap();
         assert_eq!(now(&fixture, &site).await.pid, started.pid, "{text:?}");
     }
     fs::remove_file(fixture.path("run/m1/pid")).unwrap();
-    assert!(matches!(stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap(), StopOutcome::Stopped { .. }));
+    assert!(matches!(
+        member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap(),
+        StopOutcome::Stopped { .. }
+    ));
 }
 
 /// Starts the member's binary outside quorate. The process is killed on drop.
@@ -159,13 +164,13 @@ fn start_by_hand(site: &Site, argument: &str) -> tokio::process::Child {
 async fn a_member_started_by_hand_after_a_stop_is_not_started_twice() {
     let fixture = Fixture::new().await;
     let site = fixture.stand_in(SERVES);
-    running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap());
     serving(&fixture).await;
-    stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap();
+    member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap();
     stopped(&fixture.host, &site).await;
     let by_hand = start_by_hand(&site, "--name=m1");
 
-    let started = running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    let started = running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap());
     assert_eq!((Some(started.pid), started.already), (by_hand.id(), true));
     let pid_file = fs::read_to_string(fixture.path("run/m1/pid")).unwrap();
     assert_eq!(pid_file, format!("{}\n{}\n", started.pid, started.started));
@@ -177,8 +182,8 @@ async fn a_version_check_is_not_mistaken_for_the_member() {
     let fixture = Fixture::new().await;
     let site = fixture.stand_in(SERVES);
     let _check = start_by_hand(&site, "--version");
-    assert!(!running(start(&fixture.host, &site, NO_WATCH).await.unwrap()).already);
-    stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap();
+    assert!(!running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap()).already);
+    member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap();
 }
 
 #[tokio::test]
@@ -187,7 +192,7 @@ async fn nothing_is_started_on_data_that_another_program_has_locked() {
     let site = fixture.stand_in(SERVES);
     let db = fs::File::create(fixture.path("run/m1/data/member/snap/db")).unwrap();
     db.lock().unwrap();
-    let error = start(&fixture.host, &site, NO_WATCH).await.unwrap_err();
+    let error = member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap_err();
     assert!(matches!(&error, RuntimeError::Refused { refusal: Refusal::Busy, .. }), "{error}");
     assert!(!fixture.path("run/m1/pid").exists());
 }
@@ -198,17 +203,17 @@ async fn a_process_that_still_uses_the_data_is_named_after_the_stop() {
     let site = fixture.stand_in(SERVES);
     fs::write(fixture.path("run/m1/data/member/snap/db"), "db").unwrap();
     let db = fs::File::open(fixture.path("run/m1/data/member/snap/db")).unwrap();
-    running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap());
     serving(&fixture).await;
     db.lock().unwrap();
-    let error = stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap_err();
+    let error = member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap_err();
     assert!(
         matches!(&error, RuntimeError::Refused { refusal: Refusal::Busy, seen, .. } if seen.contains(&std::process::id().to_string())),
         "{error}"
     );
     drop(db);
     assert!(matches!(
-        stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap(),
+        member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap(),
         StopOutcome::AlreadyStopped { .. }
     ));
 }
@@ -218,19 +223,19 @@ async fn log_lines_since_a_cursor_are_bounded_and_escaped() {
     let fixture = Fixture::new().await;
     let site = fixture.stand_in(SERVES);
     let log = fixture.path("run/m1/log");
-    let cursor = log_cursor(&fixture.host, &site).await.unwrap();
+    let cursor = member_runtime(&fixture.host, &site).log_cursor().await.unwrap();
     fs::write(&log, "one\n  two \u{202e}\n").unwrap();
-    let first = log_lines_since(&fixture.host, &site, &cursor, 10).await.unwrap();
+    let first = member_runtime(&fixture.host, &site).log_lines_since(&cursor, 10).await.unwrap();
     assert_eq!(first.lines, ["one", "  two \\u{202e}"]);
-    assert!(log_lines_since(&fixture.host, &site, &first.cursor, 10).await.unwrap().lines.is_empty());
+    assert!(member_runtime(&fixture.host, &site).log_lines_since(&first.cursor, 10).await.unwrap().lines.is_empty());
     let many: String = (0..5000).map(|n| format!("line {n} {}\n", "x".repeat(900))).collect();
     fs::write(&log, format!("one\n  two \u{202e}\n{many}")).unwrap();
-    let next = log_lines_since(&fixture.host, &site, &first.cursor, 3).await.unwrap();
+    let next = member_runtime(&fixture.host, &site).log_lines_since(&first.cursor, 3).await.unwrap();
     assert_eq!(next.lines.len(), 3);
     assert!(next.lines[2].starts_with("line 4999") && next.lines[2].len() <= 500);
     // After the log is truncated, all of its lines are new.
     fs::write(&log, "fresh\n").unwrap();
-    assert_eq!(log_lines_since(&fixture.host, &site, &next.cursor, 3).await.unwrap().lines, ["fresh"]);
+    assert_eq!(member_runtime(&fixture.host, &site).log_lines_since(&next.cursor, 3).await.unwrap().lines, ["fresh"]);
 }
 
 fn spec(fixture: &Fixture) -> CreateSpec {
@@ -256,37 +261,28 @@ fn spec(fixture: &Fixture) -> CreateSpec {
 }
 
 #[tokio::test]
-async fn creates_starts_and_removes_a_member_and_passes_arguments_verbatim() {
+async fn creates_and_starts_a_member_and_passes_arguments_verbatim() {
     let fixture = Fixture::new().await;
     let spec = spec(&fixture);
     program(&fixture.path("run/.quorate/3.5.33/etcd"), "");
     let templates = Templates::default();
-    let site = create(&fixture.host, &spec, &templates).await.unwrap();
+    let site = super::create(&fixture.host, &spec, &templates).await.unwrap();
     assert_eq!(site, fixture.site());
-    create(&fixture.host, &spec, &templates).await.expect("a repeated create succeeds");
+    super::create(&fixture.host, &spec, &templates).await.expect("a repeated create succeeds");
 
     // The stand-in is a shell that prints its arguments and its environment.
     let args = fs::read_to_string(fixture.path("run/m1/args")).unwrap();
     assert_eq!(args.lines().map(str::to_owned).collect::<Vec<_>>(), member_args(&spec).unwrap());
     let script = "env >seen-env; for word; do printf '%s\\n' \"$word\"; done >seen.part; mv seen.part seen; echo serving; trap 'exit 0' TERM; while :; do sleep 0.02; done";
     fs::write(fixture.path("run/m1/args"), format!("-c\n{script}\nsh\n{args}")).unwrap();
-    running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap());
     serving(&fixture).await;
     assert_eq!(fs::read_to_string(fixture.path("run/m1/seen")).unwrap(), args);
     let environment = fs::read_to_string(fixture.path("run/m1/seen-env")).unwrap();
     assert!(environment.contains("ETCD_UNSUPPORTED_ARCH=arm 64\n"), "{environment}");
     assert!(!environment.contains("CARGO"), "{environment}");
 
-    let error = remove_created(&fixture.host, &site).await.unwrap_err();
-    assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::Busy, .. }), "{error}");
-    stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap();
-    fs::remove_file(fixture.path("run/m1/seen")).unwrap();
-    let error = remove_created(&fixture.host, &site).await.unwrap_err();
-    assert!(error.to_string().contains("seen-env"), "{error}");
-    fs::remove_file(fixture.path("run/m1/seen-env")).unwrap();
-    remove_created(&fixture.host, &site).await.unwrap();
-    assert!(!fixture.path("run/m1").exists());
-    remove_created(&fixture.host, &site).await.expect("there is nothing left to remove");
+    member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap();
 }
 
 #[tokio::test]
@@ -294,7 +290,7 @@ async fn refuses_to_create_over_existing_files() {
     let fixture = Fixture::new().await;
     let spec = spec(&fixture);
     let templates = Templates::default();
-    let missing = create(&fixture.host, &spec, &templates).await.unwrap_err();
+    let missing = super::create(&fixture.host, &spec, &templates).await.unwrap_err();
     assert!(matches!(missing, RuntimeError::Refused { refusal: Refusal::Missing, .. }), "{missing}");
     program(&fixture.path("run/.quorate/3.5.33/etcd"), "");
     for (file, content) in
@@ -308,14 +304,14 @@ async fn refuses_to_create_over_existing_files() {
                 fs::write(&path, text).unwrap();
             }
         }
-        let error = create(&fixture.host, &spec, &templates).await.unwrap_err();
+        let error = super::create(&fixture.host, &spec, &templates).await.unwrap_err();
         let is_refused = matches!(error, RuntimeError::Refused { refusal: Refusal::Exists, .. });
         assert!(is_refused, "{file}: {error}");
         fs::remove_dir_all(fixture.path("run/m1")).unwrap();
     }
     // A member with arguments that the program does not know dies at its first start, and logs why.
-    let site = create(&fixture.host, &spec, &templates).await.unwrap();
-    let StartOutcome::Died(death) = start(&fixture.host, &site, LONG).await.unwrap() else {
+    let site = super::create(&fixture.host, &spec, &templates).await.unwrap();
+    let StartOutcome::Died(death) = member_runtime(&fixture.host, &site).start(LONG).await.unwrap() else {
         panic!("it is still running")
     };
     assert!(death.exit.is_some_and(|exit| !exit.is_clean()));
@@ -330,19 +326,22 @@ async fn a_member_on_a_disk_that_is_too_full_to_start_again_is_not_stopped() {
     let disk = super::SmallDisk::mount(&fixture.path("run/m1/disk"), "80m");
     fs::create_dir_all(disk.path.join("data/member")).unwrap();
     let site = Site { data_dir: disk.path.join("data").to_str().unwrap().to_owned(), ..home };
-    let started = running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    let started = running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap());
     serving(&fixture).await;
     fs::write(disk.path.join("data/member/db"), vec![1; 10 << 20]).unwrap();
     // 70 MB are free, which is enough to start but not to copy 10 MB as well.
-    let error = stop(&fixture.host, &site, LONG, Room::ForCopy).await.unwrap_err();
+    let error = member_runtime(&fixture.host, &site).stop(LONG, Room::ForCopy).await.unwrap_err();
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::NoSpace, .. }), "{error}");
     assert_eq!(now(&fixture, &site).await.pid, started.pid);
     fs::write(disk.path.join("filler"), vec![1; 10 << 20]).unwrap();
-    let error = stop(&fixture.host, &site, LONG, Room::ForStart).await.unwrap_err();
+    let error = member_runtime(&fixture.host, &site).stop(LONG, Room::ForStart).await.unwrap_err();
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::NoSpace, .. }), "{error}");
     assert_eq!(now(&fixture, &site).await.pid, started.pid);
     // For a rollback, it is stopped regardless of disk space.
-    assert!(matches!(stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap(), StopOutcome::Stopped { .. }));
+    assert!(matches!(
+        member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap(),
+        StopOutcome::Stopped { .. }
+    ));
 }
 
 #[tokio::test]
@@ -353,19 +352,19 @@ async fn join_arguments_come_last_and_apply_to_one_start() {
     let args = format!("-c\n{script}\nsh\n--name=m1\n\n");
     fs::write(fixture.path("run/m1/args"), &args).unwrap();
     let more = ["--initial-cluster-state=existing".to_owned(), "--x=a b $c".to_owned()];
-    running(start_joining(&fixture.host, &site, &more, NO_WATCH).await.unwrap());
+    running(member_runtime(&fixture.host, &site).start_joining(&more, NO_WATCH).await.unwrap());
     serving(&fixture).await;
     let received_args = || fs::read_to_string(fixture.path("run/m1/seen")).unwrap();
     assert_eq!(received_args(), "--name=m1\n\n--initial-cluster-state=existing\n--x=a b $c\n");
-    stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap();
-    end_joining(&fixture.host, &site).await.unwrap();
+    member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap();
+    member_runtime(&fixture.host, &site).end_joining().await.unwrap();
     assert_eq!(fs::read_to_string(fixture.path("run/m1/args")).unwrap(), args);
     fs::remove_file(fixture.path("run/m1/seen")).unwrap();
     fs::write(fixture.path("run/m1/log"), "").unwrap();
-    running(start(&fixture.host, &site, NO_WATCH).await.unwrap());
+    running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap());
     serving(&fixture).await;
     assert_eq!(received_args(), "--name=m1\n\n");
-    stop(&fixture.host, &site, LONG, Room::Whatever).await.unwrap();
+    member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap();
     let two_lines = ["--x=a\nb".to_owned()];
-    assert!(start_joining(&fixture.host, &site, &two_lines, NO_WATCH).await.is_err());
+    assert!(member_runtime(&fixture.host, &site).start_joining(&two_lines, NO_WATCH).await.is_err());
 }

@@ -46,7 +46,7 @@ async fn a_real_member_is_created_upgraded_and_rolled_back() {
 async fn upgrade_one((old_version, old): &(Version, PathBuf), (new_version, new): &(Version, PathBuf)) {
     let fixture = Fixture::new().await;
     let runtime = Runtime::Process(fixture.runtime());
-    let store = store_dir(&runtime).unwrap();
+    let store = layout(&runtime).store_dir().unwrap();
     let quiet = |_: &str, _| {};
     stage(&fixture.host, &store, old_version, &[program(old)], &quiet).await.unwrap();
     stage(&fixture.host, &store, new_version, &[program(new)], &quiet).await.unwrap();
@@ -71,7 +71,7 @@ async fn upgrade_one((old_version, old): &(Version, PathBuf), (new_version, new)
         joins: false,
         copied: None,
     };
-    let site = create(&fixture.host, &spec, &Templates::default()).await.unwrap();
+    let site = super::create(&fixture.host, &spec, &Templates::default()).await.unwrap();
     let staged = staged_path(&store, new_version, "etcd");
 
     let mut check = Preflight {
@@ -110,7 +110,7 @@ async fn upgrade_one((old_version, old): &(Version, PathBuf), (new_version, new)
     let gone = started_at.elapsed();
     commit_swap(&fixture.host, &prepared).await.unwrap();
     let swapped = started_at.elapsed();
-    let outcome = start(&fixture.host, &site, Duration::ZERO).await.unwrap();
+    let outcome = member_runtime(&fixture.host, &site).start(Duration::ZERO).await.unwrap();
     assert!(matches!(outcome, StartOutcome::Running(_)), "{new_version}: {outcome:?}");
     let started = started_at.elapsed();
     eprintln!("{old_version} -> {new_version}: gone {gone:?}, swapped {swapped:?}, started {started:?}");
@@ -124,7 +124,6 @@ async fn upgrade_one((old_version, old): &(Version, PathBuf), (new_version, new)
         SwapBack { path: site.binary.clone(), kept: kept.path, old_target: None, old: old_digest, new: new_digest };
     swap_back(&fixture.host, &back).await.unwrap();
     assert_eq!(digest_of(site.binary.as_ref()), old_digest);
-    remove_created(&fixture.host, &site).await.unwrap();
 }
 
 fn request(version: &Version) -> CopyRequest {
@@ -142,7 +141,7 @@ fn request(version: &Version) -> CopyRequest {
 }
 
 async fn start_and_wait(fixture: &Fixture, site: &Site, client: u16) {
-    let outcome = start(&fixture.host, site, Duration::ZERO).await.unwrap();
+    let outcome = member_runtime(&fixture.host, site).start(Duration::ZERO).await.unwrap();
     assert!(matches!(outcome, StartOutcome::Running(_)), "{outcome:?}");
     reachable(client).await;
     // Some versions listen before they create their data.
@@ -156,12 +155,12 @@ async fn reachable(client: u16) {
 }
 
 async fn stop_cleanly(fixture: &Fixture, site: &Site) {
-    let outcome = stop(&fixture.host, site, LONG, Room::Whatever).await.unwrap();
+    let outcome = member_runtime(&fixture.host, site).stop(LONG, Room::Whatever).await.unwrap();
     assert!(matches!(outcome, StopOutcome::Stopped { exit: Some(exit), .. } if exit.is_clean()), "{outcome:?}");
 }
 
 async fn assert_runs(fixture: &Fixture, site: &Site, local: &Path) {
-    let MemberNow::Running(now) = is_running(&fixture.host, site, Digest::Compute).await.unwrap() else {
+    let MemberNow::Running(now) = member_runtime(&fixture.host, site).is_running(Digest::Compute).await.unwrap() else {
         panic!("it is not running")
     };
     assert_eq!(now.exe_sha256, Some(digest_of(local)));

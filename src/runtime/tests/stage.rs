@@ -35,12 +35,6 @@ async fn a_release_is_staged_once_and_its_digests_are_checked() {
     let again = stage(&fixture.host, &fixture.text("store"), &NEW, &programs, &progress).await.unwrap();
     assert!(again.iter().all(|one| one.sent == Sent::AlreadyThere), "{again:?}");
     assert!(sent.lock().unwrap().is_empty());
-
-    fs::write(paths[1], "broken").unwrap();
-    let missing = fixture.text("store/3.2.32/etcdutl");
-    let digests = check_staged(&fixture.host, &[paths[0], paths[1], &missing]).await.unwrap();
-    assert_eq!(digests, [Some(programs[0].digest), Some(digest_of(paths[1].as_ref())), None]);
-    assert_ne!(digests[1], Some(programs[1].digest));
 }
 
 fn preflight_for(fixture: &Fixture, script: &str, args: &[&str]) -> Preflight {

@@ -75,7 +75,10 @@ impl Lab {
             user: "root".into(),
             store_dir: crate::spec::model::store_dir(),
         };
-        Site::systemd(&runtime, &format!("/opt/{unit}/etcd"), &format!("/srv/{unit}"), None).unwrap()
+        let binary = format!("/opt/{unit}/etcd");
+        let data_dir = format!("/srv/{unit}");
+        let known = KnownPaths { binary: Some(&binary), data_dir: Some(&data_dir), ..KnownPaths::default() };
+        crate::site::systemd_site(&runtime, known).unwrap()
     }
 }
 
@@ -115,7 +118,7 @@ async fn a_member_is_created_upgraded_and_rolled_back_under_systemd() {
         user: "quorate-real".into(),
         store_dir: crate::spec::model::store_dir(),
     });
-    let store = store_dir(&runtime).unwrap();
+    let store = layout(&runtime).store_dir().unwrap();
     let both = |etcd: &std::path::Path| {
         let ctl = etcd.with_file_name("etcdctl");
         vec![program(etcd), Program { name: "etcdctl".into(), digest: digest_of(&ctl), local: ctl }]
@@ -148,20 +151,20 @@ async fn a_member_is_created_upgraded_and_rolled_back_under_systemd() {
         copied: None,
     };
     let templates = Templates::default();
-    let site = create(host, &spec, &templates).await.unwrap();
-    create(host, &spec, &templates).await.expect("a repeated create succeeds");
+    let site = super::create(host, &spec, &templates).await.unwrap();
+    super::create(host, &spec, &templates).await.expect("a repeated create succeeds");
     assert_eq!(lab.sh("stat -c '%U %a' /var/lib/quorate-real").await, "quorate-real 700\n");
 
-    let cursor = log_cursor(host, &site).await.unwrap();
-    let started = running(start(host, &site, LONG).await.unwrap());
+    let cursor = member_runtime(host, &site).log_cursor().await.unwrap();
+    let started = running(member_runtime(host, &site).start(LONG).await.unwrap());
     assert!(started.ready, "{started:?}");
     assert_eq!(started.unit.as_ref().unwrap().file_state, "enabled");
     // systemd must parse the quoted arguments back to the original ones.
     let cmdline = lab.sh(&format!("tr '\\0' '\\n' </proc/{}/cmdline", started.pid)).await;
     assert_eq!(cmdline.lines().skip(1).map(str::to_owned).collect::<Vec<_>>(), member_args(&spec).unwrap());
-    let log = log_lines_since(host, &site, &cursor, 200).await.unwrap();
+    let log = member_runtime(host, &site).log_lines_since(&cursor, 200).await.unwrap();
     assert!(log.lines.iter().any(|line| line.contains(&old_version.to_string())), "{:?}", log.lines);
-    let error = create(host, &spec, &templates).await.unwrap_err();
+    let error = super::create(host, &spec, &templates).await.unwrap_err();
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::Exists, .. }), "{error}");
 
     let staged = staged_path(&store, new_version, "etcd");
@@ -193,26 +196,34 @@ async fn a_member_is_created_upgraded_and_rolled_back_under_systemd() {
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::Busy, .. }), "{error}");
 
     let started_at = Instant::now();
-    let stopped = stop(host, &site, LONG, Room::Whatever).await.unwrap();
+    let stopped = member_runtime(host, &site).stop(LONG, Room::Whatever).await.unwrap();
     assert!(matches!(stopped, StopOutcome::Stopped { exit: Some(exit), .. } if exit.is_clean()), "{stopped:?}");
     let gone = started_at.elapsed();
     let point = copy_data_dir(host, &site, &request, LONG, &|_| {}).await.unwrap();
     let copied = started_at.elapsed();
     commit_swap(host, &prepared).await.unwrap();
     let swapped = started_at.elapsed();
-    let started = running(start(host, &site, LONG).await.unwrap());
+    let started = running(member_runtime(host, &site).start(LONG).await.unwrap());
     eprintln!(
         "gone {gone:?}, copied {copied:?} ({}), swapped {swapped:?}, ready {:?}",
         point.size,
         started_at.elapsed()
     );
     assert!(started.ready);
-    let MemberNow::Running(now) = is_running(host, &site, Digest::Compute).await.unwrap() else { panic!("it is down") };
+    let MemberNow::Running(now) = member_runtime(host, &site).is_running(Digest::Compute).await.unwrap() else {
+        panic!("it is down")
+    };
     assert_eq!((now.pid, now.exe_sha256, now.exe_replaced), (started.pid, Some(digest_of(new)), false));
     assert_eq!(lab.sh(&format!("stat -c %U {}/member", point.path)).await, "quorate-real\n");
 
-    assert!(matches!(stop(host, &site, LONG, Room::Whatever).await.unwrap(), StopOutcome::Stopped { .. }));
-    assert!(matches!(stop(host, &site, LONG, Room::Whatever).await.unwrap(), StopOutcome::AlreadyStopped { .. }));
+    assert!(matches!(
+        member_runtime(host, &site).stop(LONG, Room::Whatever).await.unwrap(),
+        StopOutcome::Stopped { .. }
+    ));
+    assert!(matches!(
+        member_runtime(host, &site).stop(LONG, Room::Whatever).await.unwrap(),
+        StopOutcome::AlreadyStopped { .. }
+    ));
     let kept = find_kept(host, digest_of(old), &store, old_version).await.unwrap().expect("it is staged");
     let back = SwapBack { path: site.binary.clone(), kept, old_target: None, old: digest_of(old), new: digest_of(new) };
     assert_eq!(swap_back(host, &back).await.unwrap(), SwapState::Swapped);
@@ -228,10 +239,10 @@ async fn a_crash_at_startup_is_reported_and_the_start_limit_is_cleared() {
     for restart in ["Restart=no", "Restart=always"] {
         let site = lab.unit(unit, &["Type=notify", restart, "RestartSec=30", exec]).await;
         for _ in 0..7 {
-            let death = died(start(&lab.host, &site, LONG).await.unwrap());
+            let death = died(member_runtime(&lab.host, &site).start(LONG).await.unwrap());
             assert_eq!(death.exit, Some(Exit::Code(2)), "{death:?}");
             assert!(death.log.iter().any(|line| line.contains("flag provided but not defined")), "{death:?}");
-            stop(&lab.host, &site, LONG, Room::Whatever).await.unwrap();
+            member_runtime(&lab.host, &site).stop(LONG, Room::Whatever).await.unwrap();
         }
         lab.clear(unit, &site.data_dir).await;
     }
@@ -250,8 +261,8 @@ async fn without_a_restart_counter_a_crash_loop_is_not_mistaken_for_a_slow_start
         "for name in systemctl journalctl; do printf %s \"$1\" | install /dev/stdin /usr/local/bin/$name; done";
     let shim = include_str!("../../../tests/lab/systemd-219");
     assert!(lab.host.run(&Command::new("sh", &["-c", install, "sh", shim])).await.unwrap().success());
-    let started = start(&lab.host, &site, LONG).await;
-    let stopped = stop(&lab.host, &site, LONG, Room::Whatever).await;
+    let started = member_runtime(&lab.host, &site).start(LONG).await;
+    let stopped = member_runtime(&lab.host, &site).stop(LONG, Room::Whatever).await;
     lab.sh("rm /usr/local/bin/systemctl /usr/local/bin/journalctl").await;
     lab.clear(unit, &site.data_dir).await;
     let death = died(started.unwrap());
@@ -270,7 +281,7 @@ async fn crashes_before_a_start_do_not_count_against_it() {
         let site = lab.unit(unit, &["Type=notify", "Restart=always", delay, exec]).await;
         let wait = format!("until systemctl show {unit} | grep -qx {reached}; do sleep 0.1; done");
         lab.sh(&format!("systemctl start --no-block {unit}; {wait}")).await;
-        let started = start(&lab.host, &site, Duration::from_secs(2)).await;
+        let started = member_runtime(&lab.host, &site).start(Duration::from_secs(2)).await;
         lab.clear(unit, &site.data_dir).await;
         assert!(matches!(started, Ok(StartOutcome::Running(_))), "{delay}: {started:?}");
     }
@@ -283,17 +294,17 @@ async fn a_stop_that_hangs_is_reported_and_a_changed_unit_file_noticed() {
     let unit = "quorate-hangs.service";
     let exec = "ExecStart=/opt/quorate-hangs.service/etcd -c \"trap '' TERM; while [ ! -e /srv/quorate-hangs.service/go ]; do sleep 0.1; done\"";
     let site = lab.unit(unit, &["Restart=always", "TimeoutStopSec=60", exec]).await;
-    let started = running(start(&lab.host, &site, LONG).await.unwrap());
+    let started = running(member_runtime(&lab.host, &site).start(LONG).await.unwrap());
     assert!(!started.unit.unwrap().need_daemon_reload);
     lab.sh(&format!("echo '# x' >>/etc/systemd/system/{unit}")).await;
-    let MemberNow::Running(now) = is_running(&lab.host, &site, Digest::Skip).await.unwrap() else {
+    let MemberNow::Running(now) = member_runtime(&lab.host, &site).is_running(Digest::Skip).await.unwrap() else {
         panic!("it is down")
     };
     assert!(now.unit.unwrap().need_daemon_reload);
-    let outcome = stop(&lab.host, &site, Duration::from_secs(1), Room::Whatever).await.unwrap();
+    let outcome = member_runtime(&lab.host, &site).stop(Duration::from_secs(1), Room::Whatever).await.unwrap();
     assert!(matches!(outcome, StopOutcome::StillAlive { pid, .. } if pid == started.pid), "{outcome:?}");
     lab.sh("touch /srv/quorate-hangs.service/go").await;
-    let outcome = stop(&lab.host, &site, LONG, Room::Whatever).await.unwrap();
+    let outcome = member_runtime(&lab.host, &site).stop(LONG, Room::Whatever).await.unwrap();
     assert!(matches!(outcome, StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped { .. }), "{outcome:?}");
     lab.clear(unit, &site.data_dir).await;
 }
@@ -303,13 +314,13 @@ async fn a_stop_that_hangs_is_reported_and_a_changed_unit_file_noticed() {
 async fn masked_and_unknown_units_are_refused_and_a_crash_is_named() {
     let lab = Lab::open().await;
     let unit = "quorate-odd.service";
-    let refusal = async |site: &Site| match start(&lab.host, site, LONG).await {
+    let refusal = async |site: &Site| match member_runtime(&lab.host, site).start(LONG).await {
         Err(RuntimeError::Refused { refusal, .. }) => refusal,
         other => panic!("{other:?}"),
     };
     let exec = "ExecStart=/opt/quorate-odd.service/etcd -c \"kill -SEGV $$$$\"";
     let site = lab.unit(unit, &["Type=notify", exec]).await;
-    assert_eq!(died(start(&lab.host, &site, LONG).await.unwrap()).exit, Some(Exit::Signal(11)));
+    assert_eq!(died(member_runtime(&lab.host, &site).start(LONG).await.unwrap()).exit, Some(Exit::Signal(11)));
     lab.sh(&format!("rm /etc/systemd/system/{unit}; systemctl reset-failed {unit}; systemctl mask {unit}")).await;
     assert_eq!(refusal(&site).await, Refusal::Masked);
     lab.clear(unit, &site.data_dir).await;

@@ -7,7 +7,7 @@ use crate::backup::BackupError;
 use crate::etcd::EtcdError;
 use crate::execute::ExecuteError;
 use crate::host::HostError;
-use crate::import::{ImportError, Obstacles};
+use crate::import::Obstacles;
 use crate::knowledge::KnowledgeError;
 use crate::plan::model::Refusal;
 use crate::runtime::RuntimeError;
@@ -42,7 +42,7 @@ pub enum SessionError {
     #[error("cannot check any host of cluster {cluster}: {}", .why.join("; "))]
     NothingSeen { cluster: ClusterName, why: Vec<String> },
     #[error(transparent)]
-    Import(#[from] ImportError),
+    Import(#[from] Obstacles),
     #[error("cannot write to the temporary directory: {reason}")]
     Scratch { reason: std::io::Error },
     #[error("{member}: {why}")]
@@ -52,12 +52,7 @@ pub enum SessionError {
     #[error("the release needed to take or test the backup is not available: {}", .missing.join("; "))]
     NoTools { missing: Vec<String> },
     #[error("the backup failed: {reason}")]
-    BackupFailed {
-        reason: String,
-        todo: Vec<String>,
-        #[doc(hidden)]
-        typed: TypedFixes,
-    },
+    BackupFailed { reason: String, todo: Vec<String>, typed: TypedFixes },
     #[error("interrupted by {signal}; no backup was kept")]
     BackupStopped { signal: String },
     #[error("the run ended without a backup")]
@@ -77,12 +72,7 @@ pub enum SessionError {
     NotLocked,
     /// Another error, with the hints of its cause, which that error holds only as text.
     #[error("{error}")]
-    WithHints {
-        error: Box<SessionError>,
-        hints: Vec<String>,
-        #[doc(hidden)]
-        typed: TypedFixes,
-    },
+    WithHints { error: Box<SessionError>, hints: Vec<String>, typed: TypedFixes },
 }
 
 /// An error message for the user, with at least one hint.
@@ -103,12 +93,6 @@ impl Hinted for SessionError {
             Self::BackupFailed { todo: hints, typed, .. } | Self::WithHints { hints, typed, .. } => typed.of(hints),
             _ => Vec::new(),
         }
-    }
-}
-
-impl From<Obstacles> for SessionError {
-    fn from(Obstacles(causes): Obstacles) -> Self {
-        Self::from_causes(&causes, |reasons| Self::Import(ImportError(reasons)))
     }
 }
 
@@ -278,14 +262,14 @@ fn execute_hint(error: &ExecuteError) -> Fix {
                 " to finish the upgrade"
             )
         }
-        ExecuteError::StillListed { .. } | ExecuteError::NotListed { .. } | ExecuteError::ListUnchanged { .. } => {
+        ExecuteError::ListUnchanged { .. } => {
             fix!(
                 "check that the other members agree on a leader, then run ",
                 quorate!("apply"),
                 " to recheck the member list and continue"
             )
         }
-        ExecuteError::NotJoined { .. } | ExecuteError::HasLeft { .. } => {
+        ExecuteError::HasLeft { .. } => {
             fix!(
                 "check the member's log, then run ",
                 quorate!("apply"),
@@ -419,7 +403,7 @@ mod tests {
             SessionError::NotRestorable(BackupError::Damaged { path: "/x".into(), reason: "truncated".to_owned() }),
             SessionError::NotRestorable(BackupError::File { path: "/x".into(), reason: "not found".to_owned() }),
             SessionError::NothingSeen { cluster: "prod".parse().unwrap(), why: vec!["m1: no route".to_owned()] },
-            SessionError::Import(crate::import::ImportError(vec!["m1: no route".to_owned()])),
+            SessionError::Import(Obstacles::one("m1: no route".to_owned())),
             SessionError::Scratch { reason: io() },
             SessionError::NotConnected { member: member(), why: "no route".to_owned() },
             SessionError::NoClient { member: member(), why: "not checked".to_owned() },

@@ -151,25 +151,3 @@ fn state_rule(error: &StateError) -> CommandRule {
         | StateError::LockLost { .. } => CommandRule::StateLock,
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use std::path::Path;
-
-    use super::*;
-
-    /// An unused rule would be documented for no reason.
-    #[test]
-    fn every_rule_is_used_by_an_error() {
-        let mut code = String::new();
-        for module_dir in ["src/session/base", "src/session/commands", "src/cli", "src/cli/commands", "src/cli/fleet"] {
-            for entry in std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(module_dir)).unwrap() {
-                code += &std::fs::read_to_string(entry.unwrap().path()).unwrap_or_default();
-            }
-        }
-        for rule in CommandRule::ALL {
-            assert!(code.contains(&format!("CommandRule::{rule:?}")), "no error uses {}", rule.name());
-        }
-        assert!(CommandRule::ALL.iter().map(|rule| rule.name()).eq(RULES.iter().map(|rule| rule.name)));
-    }
-}

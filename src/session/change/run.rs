@@ -7,8 +7,8 @@ use tokio::sync::Notify;
 use crate::artifact::Release;
 use crate::erased::CollectMap as _;
 use crate::etcd::{Client, Endpoint};
-use crate::execute::availability::Quiet;
 use crate::execute::event::Event;
+use crate::execute::interfaces::availability::Quiet;
 use crate::execute::world::{MemberWorld, World, facts_of, site};
 use crate::execute::{ExecuteError, StopSignal, execute};
 use crate::facts::inventory::{Inventory, MemberView};
@@ -191,7 +191,7 @@ impl Session {
             };
             // The paths of a new member may be derived from the others.
             if let Some(create) = plan.creation_of(&declared.name).filter(|create| create.spec.joins) {
-                member.site = create.spec.site().map_err(ExecuteError::from)?;
+                member.site = create.spec.locate().map_err(|error| ExecuteError::Runtime(error.into()))?;
             }
             // A member may listen elsewhere once it has its new data: its old settings come back with an older version, and
             // one without data was taken for a new member with the declared URL.

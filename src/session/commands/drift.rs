@@ -213,7 +213,7 @@ impl Session {
             memory: &memory,
             now: OffsetDateTime::now_utc(),
         };
-        let mut drift = drift::find_with(
+        let mut drift = drift::find(
             &input,
             &drift::Extras {
                 certificates: certificates.as_ref(),

@@ -87,7 +87,7 @@ impl Session {
             without_history: shrunk.history,
             exceeded_quota: quota.filter(|quota| !has_room(snapshot.size, *quota)),
             lacks_v2_keys: opened.v2_archive.is_some(),
-            needs_server_token: manifest.setup_files().is_some_and(|setup| setup.needs_server_token),
+            needs_server_token: manifest.setup.as_ref().is_some_and(|setup| setup.needs_server_token),
             files,
         })
     }

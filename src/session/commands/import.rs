@@ -9,8 +9,8 @@ use crate::facts::inventory::Inventory;
 use crate::health::causes::Cause;
 use crate::health::volume::missing_volume;
 use crate::import::external::{Attempt, Entry, choose_entries, may_fall_back, newest_version};
-use crate::import::fallback::{Direct, Fallback, Rejection};
-use crate::import::{ImportError, ImportRequest, Target, draft, missing_permissions, write_spec};
+use crate::import::fallback::{Direct, Fallback};
+use crate::import::{ImportRequest, Obstacles, Target, draft, missing_permissions, write_spec};
 use crate::observe::Purpose;
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
@@ -44,11 +44,6 @@ pub struct Imported {
     pub note: Option<String>,
 }
 
-/// Observes the cluster and generates a spec for it. Writes only to its own temporary directory.
-pub async fn import(request: &ImportRequest, inputs: &Inputs) -> Result<Imported, SessionError> {
-    adopt(request, inputs, &mut None).await
-}
-
 /// Like [`import`], but writes a spec with runtime "external" if the members cannot be adopted.
 pub(crate) async fn import_any(
     request: &ImportRequest,
@@ -77,22 +72,13 @@ async fn try_each(fallback: Fallback, inputs: &Inputs) -> Result<Imported, Sessi
             Err(error) => rejections.push(rejection_in(error)?),
         }
     }
-    let Rejection { reasons, hints } = fallback.give_up(rejections);
-    let error = SessionError::Import(ImportError(reasons));
-    Err(if hints.is_empty() {
-        error
-    } else {
-        SessionError::WithHints { typed: Default::default(), error: Box::new(error), hints }
-    })
+    Err(fallback.give_up(rejections).into())
 }
 
 /// Returns what stands in the way of an import. Any other error is passed on.
-fn rejection_in(error: SessionError) -> Result<Rejection, SessionError> {
+fn rejection_in(error: SessionError) -> Result<Obstacles, SessionError> {
     match error {
-        SessionError::Import(error) => Ok(Rejection { reasons: error.0, hints: Vec::new() }),
-        SessionError::WithHints { error, hints, .. } if matches!(*error, SessionError::Import(_)) => {
-            Ok(Rejection { hints, ..rejection_in(*error)? })
-        }
+        SessionError::Import(obstacles) => Ok(obstacles),
         other => Err(other),
     }
 }
@@ -151,7 +137,7 @@ async fn adopt(
         imported.problems.extend(missing_permissions(inventory));
         return Ok(imported);
     }
-    Err(ImportError(vec![format!("the member list is still changing after {MAX_OBSERVATIONS} observations")]).into())
+    Err(Obstacles::one(format!("the member list is still changing after {MAX_OBSERVATIONS} observations")).into())
 }
 
 /// Diagnoses the cluster if it is broken. Otherwise plans the generated spec, and collects any problems.
@@ -214,7 +200,7 @@ pub(in crate::session) fn open(scratch: &Path, text: &str, inputs: &Inputs) -> R
         // The user never sees this temporary file, so report the problems without their locations.
         SessionError::Spec(diagnostics) => {
             let each = diagnostics.0.into_iter().map(|one| format!("{}: {}", one.summary, one.detail));
-            ImportError(each.collect()).into()
+            Obstacles(each.map(crate::units::Problem::observed).collect()).into()
         }
         error => error,
     })
@@ -222,7 +208,7 @@ pub(in crate::session) fn open(scratch: &Path, text: &str, inputs: &Inputs) -> R
 
 /// Lists the members in a directory of the process runtime.
 fn members_in_dir(dir: &Path) -> Result<Vec<Target>, SessionError> {
-    let unreadable = |error: std::io::Error| ImportError(vec![format!("{}: {error}", dir.display())]);
+    let unreadable = |error: std::io::Error| Obstacles::one(format!("{}: {error}", dir.display()));
     let mut names = Vec::new();
     for entry in std::fs::read_dir(dir).map_err(unreadable)?.take(MAX_MEMBER_DIRS) {
         let entry = entry.map_err(unreadable)?;
@@ -233,7 +219,7 @@ fn members_in_dir(dir: &Path) -> Result<Vec<Target>, SessionError> {
     }
     names.order();
     if names.is_empty() {
-        return Err(ImportError(vec![format!("{} contains no member directories", dir.display())]).into());
+        return Err(Obstacles::one(format!("{} contains no member directories", dir.display())).into());
     }
     Ok(names.into_iter().map(Target::here).collect())
 }

@@ -186,7 +186,7 @@ impl Session {
         let repository = Repository::of(&self.cluster.backup);
         let backup = repository.read_one(&newest.id).map_err(|error| NotMade::unknown(error.to_string()))?;
         let recorded = self.public_setup(&backup).map_err(|error| NotMade::unknown(error.to_string()))?;
-        let needs_token = backup.manifest.setup_files().is_some_and(|setup| setup.needs_server_token);
+        let needs_token = backup.manifest.setup.as_ref().is_some_and(|setup| setup.needs_server_token);
         if !self.cluster.runtime.has_hosts() {
             if !needs_token && !self.cluster.backup.include_keys {
                 return Err(NotMade::not_applicable("another tool restores this cluster"));
@@ -194,7 +194,7 @@ impl Session {
             return Ok(outlook::of_external(&self.cluster, &recorded, needs_token));
         }
         let examined = Examined::by_manifest(&backup.manifest);
-        let is_kubernetes = backup.manifest.setup_files().is_some_and(|setup| setup.kubernetes);
+        let is_kubernetes = backup.manifest.setup.as_ref().is_some_and(|setup| setup.kubernetes);
         let source = self.restore_source(
             &Opened::unread(backup),
             &examined,

@@ -63,18 +63,8 @@ impl RestoreRequest {
 }
 
 impl Session {
-    /// Opens the backup, observes the cluster, test-restores the backup with the declared version, and plans.
-    pub async fn plan_restore(
-        &self,
-        backup_ref: &str,
-        start_mode: Begin,
-        events: Events<'_>,
-    ) -> Result<Planned, SessionError> {
-        self.plan_restore_with_bump(&RestoreOrigin::Backup(backup_ref.to_owned()), start_mode, None, events).await
-    }
-
     /// As [`Self::plan_restore`], for a restore that raises the revision. Neither installs members from the backup.
-    pub(crate) async fn plan_restore_with_bump(
+    pub(crate) async fn plan_restore(
         &self,
         source: &RestoreOrigin,
         begin: Begin,
@@ -374,7 +364,7 @@ impl Session {
             login: declared_login(&self.cluster)
                 .or_else(|| live.observation.clients.values().find_map(|client| client.login().cloned())),
         };
-        let examined = backup::examine_by(by, opened, &tools, &self.state.scratch_dir()?).await;
+        let examined = backup::examine(by, opened, &tools, &self.state.scratch_dir()?).await;
         examined.map_err(SessionError::NotRestorable)
     }
 

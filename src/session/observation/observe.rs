@@ -22,8 +22,7 @@ use crate::health::cluster::is_cheap_to_hash;
 use crate::health::identity::{Evidence, moved};
 use crate::host::Host;
 use crate::observe::{
-    FileCache, Observation, ObserveOptions, Purpose, addresses, combine_observations, links, observe_member_for,
-    progress,
+    FileCache, Observation, ObserveOptions, Purpose, addresses, combine_observations, links, observe_member, progress,
 };
 use crate::plan::changes::membership;
 use crate::plan::preconditions::identity::Intent;
@@ -159,7 +158,7 @@ impl Session {
             let host = Ok(host.clone());
             let options = options();
             let on_host = cluster.members.iter().filter(|member| member.connection == *connection);
-            join_all(on_host.map(|member| observe_member_for(purpose, &cluster, member, &host, &peers, &options))).await
+            join_all(on_host.map(|member| observe_member(purpose, &cluster, member, &host, &peers, &options))).await
         };
         let (hosts, locks, observations) = self.connector().connect(&cluster, needs_files, observe_on).await?;
         let mut observations: Vec<_> = observations.into_iter().flatten().collect();
@@ -170,7 +169,7 @@ impl Session {
         let is_observed = |name: &MemberName| observations.iter().any(|observed| observed.view.name == *name);
         let remaining = cluster.members.iter().filter(|member| !is_observed(&member.name));
         let each = remaining.filter_map(|member| {
-            Some(observe_member_for(purpose, &cluster, member, hosts.get(&member.name)?, &[], &options))
+            Some(observe_member(purpose, &cluster, member, hosts.get(&member.name)?, &[], &options))
         });
         let later = join_all(each).await;
         observations.extend(later);
@@ -239,7 +238,7 @@ impl Session {
         let seen_files = FileCache::read(&self.state.seen_files());
         let options = self.observe_options(&seen_files, &new_id(), Toggle::Off);
         let members = cluster.members.iter().filter_map(|member| Some((member, hosts.get(&member.name)?)));
-        let each = members.map(|(member, host)| observe_member_for(purpose, cluster, member, host, &[], &options));
+        let each = members.map(|(member, host)| observe_member(purpose, cluster, member, host, &[], &options));
         let observation = combine_observations(cluster, join_all(each).await, &options).await;
         self.remember_files(&seen_files, &observation);
         observation
@@ -257,15 +256,8 @@ impl Session {
         let each = self.cluster.members.iter().filter(is_new).map(async |new| {
             let cluster = membership::derived_cluster(&self.cluster, &observation.inventory, new, options.knowledge)?;
             Some(
-                observe_member_for(
-                    Purpose::Plan,
-                    &cluster,
-                    cluster.members.first()?,
-                    hosts.get(&new.name)?,
-                    &[],
-                    &options,
-                )
-                .await,
+                observe_member(Purpose::Plan, &cluster, cluster.members.first()?, hosts.get(&new.name)?, &[], &options)
+                    .await,
             )
         });
         let observed = join_all(each).await;

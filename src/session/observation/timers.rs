@@ -8,7 +8,7 @@ use crate::clock::TimedWait;
 use crate::erased::join_all;
 use crate::execute::event::Event;
 use crate::host::Host;
-use crate::observe::{ObserveOptions, Purpose, observe_member_for};
+use crate::observe::{ObserveOptions, Purpose, observe_member};
 use crate::runtime::restart_timer::{TimerOutcome, TimerState, expire_earlier_timer};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
@@ -76,7 +76,7 @@ async fn await_health(cluster: &Cluster, member: &Member, host: &Host, options: 
     let host = Ok(host.clone());
     let mut wait = TimedWait::up_to(MAX_START_WAIT).every(POLL_INTERVAL);
     while wait.next_attempt().await {
-        let observed = observe_member_for(Purpose::Check, cluster, member, &host, &[], options).await;
+        let observed = observe_member(Purpose::Check, cluster, member, &host, &[], options).await;
         if observed.view.etcd.known().is_some_and(|etcd| etcd.unhealthy.is_none()) {
             return;
         }

@@ -5,11 +5,11 @@ use std::sync::Mutex;
 use std::time::Instant;
 
 use super::images::FromImage;
-use crate::artifact::{ArtifactError, Checked, FETCH_STALL, Fetched, Found, Platform, Release, find};
+use crate::artifact::{ArtifactError, FETCH_STALL, Fetched, Found, Platform, Release, find};
 use crate::erased::{CollectMap as _, join_all};
 use crate::execute::event::Event;
 use crate::knowledge::Feature;
-use crate::plan::base::releases::MissingRelease;
+use crate::plan::MissingRelease;
 use crate::plan::model::{PinnedBinary, ReleasePin, StepId};
 use crate::plan::preconditions::provenance::{SandboxGap, warn_unproved};
 use crate::sandbox::Sandbox;
@@ -18,7 +18,7 @@ use crate::session::base::error::SessionError;
 use crate::session::observation::observe::Live;
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::ReleaseSource;
-use crate::units::Version;
+use crate::units::{Verification, Version};
 
 /// One release, for the hosts and for the controller.
 pub(in crate::session) struct Obtained {
@@ -54,7 +54,7 @@ pub async fn get(
         if let Some(archive) = archive {
             live.archives.push(archive.release);
         } else if may_run_here
-            && release.checked == Checked::Image
+            && release.checked == Verification::Image
             && let Some(gap) = sandbox_gap(session, &release.version).await
         {
             provenance.exposed.insert(release.version.clone(), gap);
@@ -139,12 +139,6 @@ fn one_line(error: &str) -> String {
 }
 
 pub fn pin(release: &Release) -> ReleasePin {
-    let checked = match release.checked {
-        Checked::Pinned => "pinned",
-        Checked::Sums => "sums",
-        Checked::FirstUse => "first-use",
-        Checked::Image => "image",
-    };
     let binaries: BTreeMap<String, PinnedBinary> = release
         .binaries
         .iter()
@@ -155,7 +149,7 @@ pub fn pin(release: &Release) -> ReleasePin {
         arch: release.platform.arch.clone(),
         source: release.source.clone(),
         archive_sha256: release.archive_sha256,
-        checked: checked.to_owned(),
+        checked: release.checked,
         binaries,
     }
 }

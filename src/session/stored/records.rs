@@ -46,7 +46,6 @@ pub struct BrokenBackup {
 
 /// The backups of one cluster.
 pub struct Backups {
-    pub cluster: ClusterName,
     pub complete: Vec<StoredBackup>,
     pub broken: Vec<BrokenBackup>,
     /// The backups that runs may still need, and why.
@@ -210,7 +209,6 @@ fn backups_of(state: &State, cluster: &Cluster, scope: &BackupScope) -> Result<B
         needed.extend(origins(&complete));
     }
     Ok(Backups {
-        cluster: cluster.name.clone(),
         complete,
         broken: listing.broken.into_iter().map(|one| BrokenBackup { id: one.id, why: one.error.to_string() }).collect(),
         needed,

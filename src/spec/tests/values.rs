@@ -162,7 +162,7 @@ fn sensitive_values_are_never_shown() {
 
 fn assert_hidden(fixture: &Fixture, what: &str) {
     let errors = fixture.errors();
-    let shown = fixture.render(&errors) + &serde_json::to_string(&errors).unwrap() + &format!("{errors:?}");
+    let shown = fixture.render(&errors) + &format!("{errors:?}");
     for part in [SECRET, &SECRET.to_uppercase(), "hunter2", "HUNTER2"] {
         assert!(!shown.contains(part), "{what}:\n{shown}");
     }

@@ -78,11 +78,6 @@ pub(super) fn changes_text(plan: &Plan, style: Style) -> String {
     page.finish()
 }
 
-/// Renders a plan that follows another in the same run.
-pub fn rung_text(plan: &Plan, style: Style) -> String {
-    format!("\n{}", plan_text(plan, style))
-}
-
 /// Renders a later stage when its turn comes. It leaves out the stages after it, and the warnings that were `shown` before.
 pub(crate) fn stage_text(plan: &Plan, completed: usize, shown: &[Note], style: Style) -> String {
     let mut page = Page::new(style);

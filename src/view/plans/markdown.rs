@@ -40,13 +40,8 @@ enum Detail {
     All,
 }
 
-/// Renders a plan. If it exceeds GitHub's size limit, later rungs are shortened and the text says so.
-pub fn plan_markdown(plan: &Plan) -> String {
-    rehearsed_plan_markdown(plan, None)
-}
-
 /// Like [`plan_markdown`], with the verdict of a rehearsal that may be newer than the plan.
-pub(crate) fn rehearsed_plan_markdown(plan: &Plan, latest: Option<&Rehearsal>) -> String {
+pub(crate) fn plan_markdown(plan: &Plan, latest: Option<&Rehearsal>) -> String {
     let plan = with_verdict(plan, latest);
     fitted(&plan, MAX_CHARACTERS).unwrap_or_else(|| fleet::digest(&[&plan], ""))
 }

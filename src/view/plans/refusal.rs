@@ -2,7 +2,7 @@
 
 use crate::erased::Order as _;
 use crate::plan::model::Refusal;
-use crate::units::{Fix, TypedFixes, fix};
+use crate::units::{Fix, fix};
 use crate::view::plans::merge::{Merged, group_by, merge};
 use crate::view::plans::step::diff_tone;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
@@ -117,10 +117,6 @@ pub fn more_about<'a>(rules: impl IntoIterator<Item = &'a str>, style: Style) ->
 }
 
 /// Renders the refusal of a saved plan that no longer matches the cluster. `replan` is the command for a new plan.
-pub fn stale_text(differences: &[String], replan: &str, style: Style) -> String {
-    stale_plan_text(differences, Fix::from_stored(replan), style)
-}
-
 pub(crate) fn stale_plan_text(differences: &[String], replan: Fix, style: Style) -> String {
     let mut page = Page::new(style);
     let headline =
@@ -136,21 +132,12 @@ pub(crate) fn stale_plan_text(differences: &[String], replan: Fix, style: Style)
     page.finish()
 }
 
-/// Renders an error that has a rule which `explain` knows.
-pub fn ruled_error_text(message: &str, todo: &[String], rule: &str, style: Style) -> String {
-    render_error(message, &TypedFixes::default().of(todo), Some(rule), style)
+pub(crate) fn failure_text(message: &str, fixes: &[Fix], rule: &str, style: Style) -> String {
+    error_text(message, fixes, Some(rule), style)
 }
 
 /// Renders an error and its fixes.
-pub fn error_text(message: &str, todo: &[String], style: Style) -> String {
-    render_error(message, &TypedFixes::default().of(todo), None, style)
-}
-
-pub(crate) fn failure_text(message: &str, fixes: &[Fix], rule: &str, style: Style) -> String {
-    render_error(message, fixes, Some(rule), style)
-}
-
-pub(in crate::view) fn render_error(message: &str, fixes: &[Fix], rule: Option<&str>, style: Style) -> String {
+pub fn error_text(message: &str, fixes: &[Fix], rule: Option<&str>, style: Style) -> String {
     let mut page = Page::new(style);
     let mut lines = message.lines();
     page.hanging(0, Tone::Bad, "Error:", lines.next().unwrap_or("no message"));

@@ -10,7 +10,7 @@ use crate::units::{MemberName, fix, mention};
 use crate::view::again::Again;
 use crate::view::plans::actions::describe;
 use crate::view::plans::phrases::effect;
-use crate::view::plans::refusal::render_error;
+use crate::view::plans::refusal::error_text;
 use crate::view::terminal::page::Style;
 
 const UNTOUCHED: &str = "was not stopped by this run";
@@ -98,7 +98,7 @@ impl AbortReport {
         if let Some(run) = &self.run {
             todo.push(self.again.complete(fix!(mention!("runs", "show", run), " shows what was done")));
         }
-        render_error(&message, &todo, None, style)
+        error_text(&message, &todo, None, style)
     }
 }
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::execute::availability::{Answers, Measured, Strip};
 use crate::execute::event::MemberStrip;
+use crate::execute::interfaces::availability::{Answers, Measured, Strip};
 use crate::plan::model::{Plan, StepId};
 use crate::spec::model::Probe;
 use crate::units::escape::escape;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::erased::CollectMap as _;
-use crate::execute::availability::Answers;
 use crate::execute::event::{Event, UnexpectedLines};
+use crate::execute::interfaces::availability::Answers;
 use crate::journal::{Detail, Effect, EffectResult, Entry, GateStage, KeysCompared, Line};
 use crate::plan::model::{Action, FIRST_KEY, Operation, Plan, StepId};
 use crate::units::{Bytes, MemberName, quorate};

@@ -20,7 +20,7 @@ use crate::view::progress::brief::Brief;
 use crate::view::progress::live::Live;
 use crate::view::progress::members::Members;
 use crate::view::progress::narrate::{ActivityId, Narrator, Pace, ProgressLine};
-use crate::view::progress::summary::{RunSummary, render_summary};
+use crate::view::progress::summary::{RunSummary, summary_text};
 use crate::view::records::history::{RunState, describe_state};
 use crate::view::terminal::output::Output;
 use crate::view::terminal::page::{Style, paint};
@@ -220,13 +220,8 @@ impl Reporter {
         }
     }
 
-    /// Clears the live lines and prints the summary. A task without a plan has none.
-    pub fn finish(&self, ending: &Ending) -> Option<RunSummary> {
-        self.finish_with_report(ending, |_| None)
-    }
-
     /// Like [`Self::finish`]. `write_report` runs before anything is printed, so that the outcome stays the last output.
-    pub(crate) fn finish_with_report(
+    pub(crate) fn finish(
         &self,
         ending: &Ending,
         write_report: impl FnOnce(&RunSummary) -> Option<PathBuf>,
@@ -238,7 +233,7 @@ impl Reporter {
         summary.end(ending, (self.clock.elapsed)());
         let report = write_report(summary);
         let text = |style| {
-            let text = render_summary(summary, brief.is_none(), report.as_deref(), style);
+            let text = summary_text(summary, brief.is_none(), report.as_deref(), style);
             match &self.cluster {
                 Some(cluster) => format!("\n{}{text}\n", crate::view::fleet::cluster_heading(cluster, style)),
                 None => format!("\n{text}"),

@@ -6,8 +6,8 @@ use std::time::Duration;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::execute::availability::{Answers, Measured};
 use crate::execute::event::{Event, UnexpectedLines};
+use crate::execute::interfaces::availability::{Answers, Measured};
 use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
 use crate::plan::model::{Action, Kind, MembershipOperation, Operation, Plan, PlanKind, StageSubject, StepId};
 use crate::units::{Bytes, Fix, MemberName, RaftIndex, Revision, Version, fix, mention, quorate};
@@ -300,13 +300,13 @@ impl RunSummary {
 
 pub(super) const LABEL: usize = 10;
 
-/// Renders what a run leaves behind, and ends with its outcome and what to do next.
-pub fn summary_text(summary: &RunSummary, style: Style) -> String {
-    render_summary(summary, false, None, style)
-}
-
 /// `report` is the path of the run's HTML report.
-pub(super) fn render_summary(summary: &RunSummary, verbose: bool, report: Option<&Path>, style: Style) -> String {
+pub(in crate::view) fn summary_text(
+    summary: &RunSummary,
+    verbose: bool,
+    report: Option<&Path>,
+    style: Style,
+) -> String {
     let mut page = Page::new(style);
     if verbose {
         write_details(&mut page, summary, true);

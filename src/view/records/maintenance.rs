@@ -42,10 +42,6 @@ pub fn backup_list_text(backups: &[KeptBackup], broken: &[String], style: Style)
     page.finish()
 }
 
-pub fn backup_list_json(backups: &[KeptBackup], broken: &[String]) -> Value {
-    backups_and_logs_json(backups, broken, &LogListing::default())
-}
-
 pub(crate) fn backups_and_logs_json(backups: &[KeptBackup], broken: &[String], logs: &LogListing) -> Value {
     let LogListing { ranges, damage } = logs;
     Output::Backups { count: backups.len(), backups, broken: observed(broken).collect(), ranges, damage }.to_value()

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::execute::availability::{Mark, Measured, Strip};
+use crate::execute::interfaces::availability::{Mark, Measured, Strip};
 use crate::view::progress::availability::{answers_sentence, stall_sentence};
 use crate::view::progress::summary::RunSummary;
 use crate::view::terminal::words::{grouped, milliseconds};

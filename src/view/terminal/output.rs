@@ -51,6 +51,7 @@ impl Output {
     }
 
     /// Returns whether a write has failed.
+    #[cfg(test)]
     pub fn is_closed(&self) -> bool {
         matches!(&*self.sink.lock().unwrap_or_else(PoisonError::into_inner), Sink::Closed(_))
     }

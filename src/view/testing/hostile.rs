@@ -50,7 +50,6 @@ const FREE_TEXT_FIELDS: &[&str] = &[
     "clients",
     "programs",
     "arch",
-    "checked",
     "reason",
     "reasons",
     "todo",

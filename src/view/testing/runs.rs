@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::execute::availability::{Answers, Causes, Measured, Strip};
 use crate::execute::event::{Event, KnownCause, LogLine, UnexpectedLines};
+use crate::execute::interfaces::availability::{Answers, Causes, Measured, Strip};
 use crate::journal::*;
 use crate::plan::model::{HandOver, Operation, Plan, StepId};
 use crate::plan::testing::name;

@@ -6,8 +6,8 @@ use console::measure_text_width;
 use insta::assert_snapshot;
 use time::OffsetDateTime;
 
-use crate::drift::status::{self, Status};
-use crate::drift::tests::scenario;
+use crate::drift::status::Status;
+use crate::drift::tests::{scenario, status_at};
 use crate::drift::{CertificateEnd, Drift};
 use crate::plan::tests::builders::*;
 use crate::units::{RaftIndex, Span};
@@ -37,7 +37,7 @@ fn drifted() -> Drift {
 }
 
 fn status_of(situation: &Situation) -> Status {
-    status::from_inventory(&situation.cluster, &situation.inventory, &KNOWLEDGE, OffsetDateTime::UNIX_EPOCH)
+    status_at(&situation.cluster, &situation.inventory, &KNOWLEDGE, OffsetDateTime::UNIX_EPOCH)
 }
 
 fn healthy_status() -> Status {

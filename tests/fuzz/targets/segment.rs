@@ -1,2 +1,2 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| quorate::fuzzing::segment(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| quorate::for_tests::segment(bytes));

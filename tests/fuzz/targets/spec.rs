@@ -1,2 +1,2 @@
 #![no_main]
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| quorate::fuzzing::spec(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| quorate::for_tests::spec(bytes));

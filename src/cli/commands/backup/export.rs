@@ -30,7 +30,7 @@ pub(super) struct ExportArgs {
     #[arg(long, value_name = "ID")]
     branch: Option<BranchId>,
     /// A file with a private age key that decrypts the backup. Can be repeated.
-    #[arg(long, alias = "identity", value_name = "FILE")]
+    #[arg(long, value_name = "FILE")]
     age_key: Vec<PathBuf>,
     #[command(flatten)]
     trust: TrustOptions,

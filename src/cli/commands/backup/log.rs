@@ -32,7 +32,7 @@ pub(super) struct LogArgs {
     #[arg(long)]
     live: bool,
     /// A file with a private age key that decrypts the change log. Can be repeated.
-    #[arg(long, alias = "identity", value_name = "FILE")]
+    #[arg(long, value_name = "FILE")]
     age_key: Vec<PathBuf>,
     #[command(flatten)]
     trust: TrustOptions,

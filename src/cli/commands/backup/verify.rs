@@ -30,7 +30,7 @@ pub(super) struct VerifyArgs {
     #[arg(value_name = "ID", required_unless_present_any = ["all", "select"])]
     id: Option<String>,
     /// A file with a private age key that decrypts the backup. Can be repeated.
-    #[arg(long, alias = "identity", value_name = "FILE")]
+    #[arg(long, value_name = "FILE")]
     age_key: Vec<PathBuf>,
     #[command(flatten)]
     trust: TrustOptions,

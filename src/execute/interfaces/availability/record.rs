@@ -14,10 +14,6 @@ use crate::plan::model::StepId;
 use crate::spec::model::Probe;
 use crate::units::MemberName;
 
-/// Time is recorded many times a second, so a longer gap than this means that the controller was suspended and sent no
-/// requests.
-const SUSPEND_THRESHOLD: Duration = Duration::from_secs(1);
-
 /// Why a request failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
@@ -197,13 +193,7 @@ impl Record {
         self.members.get(name).is_some_and(|member| !member.is_left_out)
     }
 
-    /// Records a request that ended at `now`.
-    pub fn record_attempt(&mut self, name: &MemberName, outcome: RequestOutcome, took: Duration, now: Duration) {
-        self.tick(now);
-        self.count(name, outcome, took, now);
-    }
-
-    /// Like [`Self::record_attempt`], for a request over a link that is known to have worked. See [`Self::confirm_link`].
+    /// Records a request that ended at `now`, over a link that is known to have worked. See [`Self::confirm_link`].
     pub(in crate::execute) fn record_over_link(
         &mut self,
         name: &MemberName,
@@ -250,15 +240,6 @@ impl Record {
             member.silence.last = member.silence.last.max(Some(now));
             member.took = Some(took);
         }
-    }
-
-    /// Advances the time, which extends ongoing stalls. Call it many times a second.
-    pub fn tick(&mut self, now: Duration) {
-        self.silence.advance(now, SUSPEND_THRESHOLD);
-        for member in self.members.values_mut() {
-            member.advance(now, SUSPEND_THRESHOLD);
-        }
-        self.update_stalls();
     }
 
     fn update_stalls(&mut self) {

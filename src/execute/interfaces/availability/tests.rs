@@ -24,19 +24,28 @@ fn record(max_stall: Option<u64>) -> Record {
     Record::new(Probe::Read, (1..=3).map(name), max_stall.map(ms))
 }
 
+fn confirm_links(record: &mut Record, now: u64) {
+    (1..=3).for_each(|member| record.confirm_link(&name(member), ms(now), MAX_GAP));
+}
+
+fn attempt(record: &mut Record, member: usize, result: (RequestOutcome, Duration), now: u64) {
+    confirm_links(record, now);
+    record.record_over_link(&name(member), result, ms(now), MAX_GAP);
+}
+
 /// Advances the clock, ticking as often as the probe does.
 fn advance(record: &mut Record, from: u64, to: u64) {
     for now in (from..=to).step_by(50) {
-        record.tick(ms(now));
+        confirm_links(record, now);
     }
 }
 
 fn answered(record: &mut Record, member: usize, now: u64) {
-    record.record_attempt(&name(member), RequestOutcome::Answered, ms(2), ms(now));
+    attempt(record, member, (RequestOutcome::Answered, ms(2)), now);
 }
 
 fn failed(record: &mut Record, member: usize, now: u64) {
-    record.record_attempt(&name(member), RequestOutcome::Failed(Cause::Unreachable), ms(1), ms(now));
+    attempt(record, member, (RequestOutcome::Failed(Cause::Unreachable), ms(1)), now);
 }
 
 fn whole(record: &Record) -> Answers {
@@ -125,7 +134,8 @@ fn the_strip_shows_the_worst_outcome_of_each_interval() {
     answered(&mut record, 1, 100);
     failed(&mut record, 1, 600);
     answered(&mut record, 1, 700);
-    record.record_attempt(&name(2), RequestOutcome::Answered, ms(700), ms(1600));
+    advance(&mut record, 700, 1600);
+    attempt(&mut record, 2, (RequestOutcome::Answered, ms(700)), 1600);
     let strip = whole(&record).strip.unwrap();
     assert_eq!(
         (strip.cell_ms, strip.members[&name(1)].as_str(), strip.members[&name(2)].as_str()),

@@ -16,19 +16,14 @@ use crate::knowledge::Knowledge;
 use crate::plan::base::draft::Projected;
 use crate::plan::base::input::Input;
 use crate::plan::base::releases::for_each_host;
-use crate::plan::model::{Note, Plan, Refusal};
+use crate::plan::model::{Note, Refusal};
 use crate::plan::preconditions::needs::{FOR_BACKUP, Gathered, Lookup, Need, PlanResult};
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
 use crate::units::Version;
 
-/// Returns the plan, or every reason to refuse. If the declared version is several rungs away, the first rung is
+/// Returns the plan and the inventory that it leaves. If the declared version is several rungs away, the first rung is
 /// planned and the rest are a forecast.
-pub fn plan(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
-    plan_and_project(input).map(|projected| projected.plan)
-}
-
-/// Like [`plan`], with the releases and lookups that it needs. Also returns the inventory that the plan leaves.
 pub(in crate::plan) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Projected> {
     let input =
         &Input { cluster: &Cluster { via: intermediate::choose(input, gathered), ..input.cluster.clone() }, ..*input };

@@ -169,6 +169,9 @@ impl<'a> Planned<'a> {
         };
         match aspect {
             Aspect::Running => true,
+            Aspect::Membership if plan.readding().is_some() => {
+                member.is_none_or(|name| plan.members_worked_on().contains(name))
+            }
             // A rollback brings back what a member had before the upgrade, whatever else the spec declares by now.
             Aspect::Options if plan.kind().rolls_back() => plan.steps().any(restores_settings),
             Aspect::DataDir | Aspect::Membership if plan.kind().rolls_back() => false,

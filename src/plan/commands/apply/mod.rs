@@ -18,8 +18,7 @@ use crate::plan::base::input::Input;
 use crate::plan::changes::membership::{History, Replacements};
 use crate::plan::changes::{certificates, urls, versions};
 use crate::plan::model::{ClientUrlChange, Note, Plan, Refusal, StageSubject, Step};
-use crate::plan::preconditions::checks::min_members;
-use crate::plan::preconditions::checks::next_options;
+use crate::plan::preconditions::checks::{min_members, next_options};
 use crate::plan::preconditions::needs::{Gathered, Lookup, Need, NoPlan, PlanResult};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::{clients, stages};
@@ -107,6 +106,8 @@ struct Backlog {
     owes_clients: bool,
     /// The members whose next start would fail on an option, which `diff` does not show either.
     unstartable: usize,
+    /// The stage that checks the cluster may also have work that no difference stands for, such as disarming an alarm.
+    is_unchecked: bool,
 }
 
 struct Stage {
@@ -174,16 +175,17 @@ fn plan_stages(
         let members = Survey::from_inventory(&facts.inventory).members;
         let would_exit =
             |member: &&SurveyedMember<'_>| !next_options::refusals(input.cluster, member, input.knowledge).is_empty();
+        let is_unchecked = only_start_members(&stages) || facts.has_member_down(input);
         let backlog = Backlog {
             diff: diff.clone(),
             replacements: facts.replace.len(),
             owes_clients: facts.owed.is_some(),
             unstartable: members.iter().filter(would_exit).count(),
+            is_unchecked,
         };
         check_progress(&earlier, &backlog)?;
         earlier.push(backlog);
 
-        let is_unchecked = only_start_members(&stages) || facts.has_member_down(input);
         let planner = Planner { input, request, gathered, facts: &facts, is_unchecked };
         let planned = match planner.next(&diff) {
             Ok(Next::Stage(planned)) => *planned,

@@ -313,5 +313,3 @@ pub fn existing_version(survey: &Survey<'_>) -> Option<Version> {
     let running = survey.serving().map(|(_, etcd)| etcd.server_version.clone()).max();
     running.or_else(|| survey.members.iter().filter_map(|member| member.facts()?.binary.version.clone()).max())
 }
-
-crate::units::renamed!(self: existing_version as version_there);

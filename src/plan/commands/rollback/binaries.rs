@@ -14,11 +14,6 @@ use crate::plan::preconditions::checks::options;
 use crate::plan::rules::PlanRule;
 use crate::units::{Problem, Sha256, Version};
 
-/// The rule that is violated if the old binary is missing or has changed.
-#[doc(hidden)]
-#[deprecated(note = "use `PlanRule::OldBinaryKept`")]
-pub const NOT_KEPT: &str = PlanRule::OldBinaryKept.name();
-
 /// A summary of the members' versions.
 pub struct MemberVersions {
     pub newest: Version,

@@ -1,6 +1,6 @@
 //! The rollback options after the cluster version has advanced, and what each costs.
 
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use crate::erased::Order as _;
 use crate::facts::inventory::RollbackPointFacts;
@@ -31,7 +31,7 @@ pub struct Choices {
 }
 
 /// The rollback points of all members, in start order: longest log first.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct PointSet {
     pub version: Version,

@@ -17,9 +17,6 @@ pub(crate) mod undo_restore;
 use std::collections::{BTreeMap, BTreeSet};
 
 use binaries::MemberVersions;
-#[doc(hidden)]
-#[allow(deprecated)]
-pub use binaries::NOT_KEPT;
 pub use choices::{Choices, PointSet};
 
 use crate::facts::survey::{Survey, SurveyedMember};
@@ -483,5 +480,3 @@ pub(in crate::plan) fn assemble(
 ) -> Plan {
     Draft::new(PlanKind::Rollback, Some(from), to).steps(steps, clients).finish(input, survey, findings)
 }
-
-crate::units::renamed!(self: RollbackMethod as By, RollbackRequest as Asked);

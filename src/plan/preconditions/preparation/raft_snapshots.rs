@@ -190,8 +190,6 @@ fn go_uint(text: &str) -> Option<u64> {
     u64::from_str_radix(digits, radix).ok()
 }
 
-crate::units::renamed!(self: MAX_NO_OPS as MOST_NO_OPS);
-
 #[cfg(test)]
 mod tests {
     use super::go_uint;

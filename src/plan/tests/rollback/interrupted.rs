@@ -6,7 +6,7 @@ use super::*;
 fn interrupted_replacement_is_finished_and_blocks_other_plans() {
     let case = interrupted(all_down(completed("3.1.20", "3.2.32")), ReplacementPhase::Replacing, &["m1"]);
     assert_snapshot!(case.refused("replacement-under-way"));
-    let backup = plan_backup(&Input {
+    let backup = backup::plan(&Input {
         cluster: &case.cluster,
         state_dir: Path::new("/srv"),
         modules_dir: None,

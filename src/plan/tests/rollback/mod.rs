@@ -11,13 +11,14 @@ use proptest::prelude::*;
 
 use super::builders::*;
 use crate::facts::inventory::*;
+use crate::plan::commands::backup;
 use crate::plan::commands::rollback::{
     BackupTaken, LastRun, Rollback, RollbackInput, RollbackMethod, RollbackRequest, plan as plan_rollback,
 };
 use crate::plan::model::{
     Action, Kind, Operation, Plan, Refusal, ReleasePin, Replacement, ReplacementKind, ReplacementPhase, Step,
 };
-use crate::plan::{Creation, Input, plan_backup};
+use crate::plan::{Creation, Input};
 use crate::runtime::Templates;
 use crate::units::{ClusterId, MemberId, RaftIndex, Revision, Version};
 use crate::view::{Again, Style, choices_text, refusals_text};

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::worker::{Job, STATE};
 use super::{RehearseError, derive, pki};
-use crate::artifact::{Checked, Platform, Release};
+use crate::artifact::{Platform, Release};
 use crate::execute::event::Event;
 use crate::plan::preconditions::provenance::{Provenance, SandboxGap};
 use crate::sandbox::{self, Access, Sandbox};
@@ -15,7 +15,7 @@ use crate::session::base::error::SessionError;
 use crate::session::observation::observe::Live;
 use crate::session::planning::releases::obtain;
 use crate::state::{make_private_dir, write_private};
-use crate::units::{Version, shell_word, shell_words};
+use crate::units::{Verification, Version, shell_word, shell_words};
 
 const TOOL_SCRIPT: &str = include_str!("tool.sh");
 
@@ -40,7 +40,7 @@ impl Session {
             return Err(SessionError::NoTools { missing: missing.into_iter().map(|release| release.reason).collect() });
         }
         let releases: Vec<Release> = obtained.iter().map(|release| release.for_controller().clone()).collect();
-        let from_host = releases.iter().filter(|release| release.checked == Checked::Image);
+        let from_host = releases.iter().filter(|release| release.checked == Verification::Image);
         let from_host: Vec<&Version> = from_host.map(|release| &release.version).collect();
         let is_confined = !from_host.is_empty() && matches!(Sandbox::best().await, Sandbox::Namespaces { .. });
         if !is_confined {
@@ -66,7 +66,7 @@ impl Programs {
         let Some(release) = self.releases.iter().find(|release| release.version == *live) else { return Ok(()) };
         for (name, binary) in &release.binaries {
             let tool = dir.join("bin").join(name);
-            if self.is_confined && release.checked == Checked::Image {
+            if self.is_confined && release.checked == Verification::Image {
                 write_private(&tool, confined_tool(&binary.path, dir).as_bytes())?;
                 let executable = std::fs::Permissions::from_mode(0o700);
                 std::fs::set_permissions(&tool, executable).map_err(RehearseError::file(&tool))?;

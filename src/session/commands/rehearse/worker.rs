@@ -14,10 +14,10 @@ use tokio::sync::watch;
 
 use super::check::Check;
 use super::derive::Blueprint;
+use crate::clock::millis;
 use crate::erased::json;
 use crate::erased::tasks::Runtime;
 use crate::execute::event::Event;
-use crate::execute::wait::millis;
 use crate::journal::{Ending, Entry};
 use crate::plan::commands::restore::Begin;
 use crate::plan::commands::rollback::{RollbackMethod, RollbackRequest};
@@ -221,7 +221,7 @@ impl Worker {
         let session = self.open_locked(&self.job.blueprint.before)?;
         // The clone has no clients, and must keep the history of the original.
         let source = RestoreOrigin::Backup(self.job.backup.clone());
-        let mut planned = session.plan_restore_with_bump(&source, Begin::Anew, Some(0), &|_| {}).await?;
+        let mut planned = session.plan_restore(&source, Begin::Anew, Some(0), &|_| {}).await?;
         // A spec has the same options for all members, but live members may differ.
         for step in planned.plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps) {
             if let Action::CreateMember(create) = &mut step.action
@@ -229,7 +229,8 @@ impl Worker {
             {
                 create.spec.settings.clone_from(&options.arguments);
                 create.spec.environment.extend(options.environment.clone());
-                create.args = member_args(&create.spec).map_err(crate::execute::ExecuteError::from)?;
+                create.args =
+                    member_args(&create.spec).map_err(|error| crate::execute::ExecuteError::Runtime(error.into()))?;
             }
         }
         execute(&session, planned, None, phase).await

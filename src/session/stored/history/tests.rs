@@ -195,7 +195,7 @@ fn a_creation_is_done_once_its_members_served_together() {
     journal.append(Entry::Intent { step: starts, effect: effect.clone() }).unwrap();
     assert_eq!(runs.session().creation(), Creation::Started);
     let cause = Some(crate::journal::FailureCause::AllMembersExited);
-    let released = EffectResult::failed(&format!("{}m1", crate::legacy::ALL_MEMBERS_EXITED), Vec::new());
+    let released = EffectResult::failed("no member came up: m1", Vec::new());
     assert_eq!(released.failure_cause(), cause);
     assert_eq!(EffectResult::failed("m1", Vec::new()).failure_cause(), None);
     let result = EffectResult::Failed {

@@ -102,7 +102,10 @@ pub(super) fn start_together(plan: &Plan, members: &[MemberName]) -> Description
     let together = if members.len() == 1 { "" } else { " together" };
     Description {
         summary: format!("start {list}{together}"),
-        headline: format!("{list}: all at once, because none has quorum alone"),
+        headline: match members {
+            [_] => list,
+            _ => format!("{list}: all at once, because none has quorum alone"),
+        },
         marker: Some(Marker::Changes),
         ..Description::titled("start", names_or_count(members))
     }

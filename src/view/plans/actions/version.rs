@@ -2,7 +2,7 @@
 
 use super::{Description, Marker, member_list, names_or_count};
 use crate::plan::model::{BinaryRepair, DowngradeOrder, Plan, ReleasePin};
-use crate::units::{MemberName, Minor, Version};
+use crate::units::{MemberName, Minor, Verification, Version};
 use crate::view::terminal::words::{listed, span};
 
 pub(super) fn stage(
@@ -30,9 +30,9 @@ fn release(pin: &ReleasePin) -> String {
     if let Some((image, digest)) = pin.image().zip(pin.archive_sha256) {
         return format!("{image}, {}, image sha256:{digest}; sha256 of {binaries}", pin.arch);
     }
-    let checked = match (pin.checked.as_str(), pin.archive_sha256) {
-        ("pinned", _) => "(pinned in the spec)".to_owned(),
-        ("sums", _) => "(matches SHA256SUMS)".to_owned(),
+    let checked = match (pin.checked, pin.archive_sha256) {
+        (Verification::Pinned, _) => "(pinned in the spec)".to_owned(),
+        (Verification::Sums, _) => "(matches SHA256SUMS)".to_owned(),
         (_, Some(digest)) => {
             format!("(unverified; pin it with sha256 = {{ \"{}-{}\" = \"{digest}\" }})", pin.version, pin.arch)
         }

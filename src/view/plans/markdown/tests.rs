@@ -73,29 +73,29 @@ fn check(markdown: &str) -> String {
 
 #[test]
 fn an_upgrade_for_a_pull_request() {
-    assert_snapshot!(plan_markdown(&fixtures::upgrade()));
+    assert_snapshot!(plan_markdown(&fixtures::upgrade(), None));
 }
 
 #[test]
 fn a_creation_for_a_pull_request() {
-    assert_snapshot!(plan_markdown(&fixtures::creation()));
+    assert_snapshot!(plan_markdown(&fixtures::creation(), None));
 }
 
 #[test]
 fn a_rollback_for_a_pull_request() {
-    assert_snapshot!(plan_markdown(&fixtures::whole_rollback()));
+    assert_snapshot!(plan_markdown(&fixtures::whole_rollback(), None));
 }
 
 #[test]
 fn nothing_to_do_for_a_pull_request() {
-    assert_snapshot!(plan_markdown(&fixtures::nothing_to_do()));
+    assert_snapshot!(plan_markdown(&fixtures::nothing_to_do(), None));
 }
 
 #[test]
 fn every_plan_is_well_formed_and_lists_its_steps_in_order() {
     use fixtures::{creation, mixed, paused_upgrade, upgrade, upgrade_with_settle, whole_rollback};
     for plan in [upgrade(), paused_upgrade(), upgrade_with_settle(), mixed(), creation(), whole_rollback()] {
-        let shown = check(&plan_markdown(&plan));
+        let shown = check(&plan_markdown(&plan, None));
         let mut rest = shown.as_str();
         for step in plan.steps() {
             let head = describe(&plan, &step.action).headline;
@@ -116,7 +116,7 @@ fn every_plan_is_well_formed_and_lists_its_steps_in_order() {
 
 #[test]
 fn later_rungs_are_marked_as_a_forecast() {
-    let shown = check(&plan_markdown(&two_rung_upgrade()));
+    let shown = check(&plan_markdown(&two_rung_upgrade(), None));
     assert!(shown.contains("stage 2 of 2: version 3.2.32 -> 3.3.27") && shown.contains(FORECAST_NOTE), "{shown}");
 }
 
@@ -128,7 +128,7 @@ fn a_long_upgrade_path_is_shortened_to_fit() {
         while render(&plan, Detail::All).chars().count() <= MAX_CHARACTERS * times / 3 {
             plan.later.extend(rungs.clone());
         }
-        let text = plan_markdown(&plan);
+        let text = plan_markdown(&plan, None);
         let (now, later) = text.split_once("\n### ").unwrap();
         assert!(text.chars().count() <= MAX_CHARACTERS && now.contains("Step details"), "{}", text.chars().count());
         assert!(text.contains("GitHub's limit of 65,536 characters, so this is shortened"));
@@ -140,7 +140,7 @@ fn a_long_upgrade_path_is_shortened_to_fit() {
 #[test]
 fn the_diff_comes_before_the_fold_and_stays_when_many_plans_share_a_comment() {
     let plan = fixtures::upgrade();
-    let alone = plan_markdown(&plan);
+    let alone = plan_markdown(&plan, None);
     let (visible, folded) = alone.split_once("<details>").unwrap();
     assert!(visible.contains("~ version") && !visible.contains("| # |") && folded.contains("| # |"), "{alone}");
     assert!(comment_on(&vec![plan; 20]).starts_with(visible));
@@ -178,7 +178,7 @@ fn hostile_texts_stay_texts() {
     for hostile in HOSTILE {
         let shown = shown(&text(hostile));
         assert_eq!(shown, escape(hostile).trim(), "{}", text(hostile));
-        let page = plan_markdown(&hostile_everywhere(hostile));
+        let page = plan_markdown(&hostile_everywhere(hostile), None);
         assert!(check(&page).contains(escape(hostile).trim()), "{page}");
     }
 }

@@ -39,7 +39,7 @@ run_expect 0 quorate plan -detailed-exitcode
 
 log "clean also finds the data inside the mount point"
 on_host h3 mkdir /var/lib/etcd/member.quorate-trial-5f2a
-run_expect 0 quorate clean -all -auto-approve
+run_expect 0 quorate clean -include-rollback -auto-approve
 assert_contains "$OUT" "/var/lib/etcd/member.quorate-replaced-$backup"
 assert_contains "$OUT" "temporary file"
 assert_eq "$(on_host h3 'ls -A /srv/disk; ls -A /var/lib | grep quorate' | xargs)" "member etcd.quorate.json" "what is left on h3"

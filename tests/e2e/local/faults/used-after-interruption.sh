@@ -56,7 +56,7 @@ refused_by "has already replaced the data of some members" apply "$WORK/cancel.p
 
 log "the same after a restore was started instead"
 backup=$(find "$SPEC/.quorate/backups" -mindepth 1 -maxdepth 1 -name '2*' -printf '%f\n')
-killed_when_marked restore -anew "${now[@]}" "$backup"
+killed_when_marked restore -from-scratch "${now[@]}" "$backup"
 refused_by replacement-under-way rollback -cancel "${now[@]}"
 run_expect 0 quorate restore "${now[@]}" "$backup"
 has_all before

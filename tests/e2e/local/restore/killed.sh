@@ -115,7 +115,7 @@ by_hand_after() {
   if [[ $have_it == 2 ]]; then
     run_expect 1 quorate restore -auto-approve -var release=3.1.20 "$BACKUP"
     assert_contains "$ERR" "served-meanwhile"
-    from_scratch=(-anew)
+    from_scratch=(-from-scratch)
   fi
   restore 3.1.20 "${from_scratch[@]}"
   for member in m1 m2 m3; do

@@ -31,8 +31,8 @@ finished() {
     refused 3.1.20 replacement-under-way
     run_expect 1 quorate backup -var release=3.2.32
     assert_contains "$OUT$ERR" replacement-under-way
-    # Even `clean -all` keeps what the rollback needs.
-    run_expect 0 quorate clean -all -auto-approve -var release=3.2.32
+    # Even `clean -include-rollback` keeps what the rollback needs.
+    run_expect 0 quorate clean -include-rollback -auto-approve -var release=3.2.32
     assert_file "$SPEC/members/.quorate/3.1.20/etcd"
     # The marker files on the hosts are enough, with no state directory or flag.
     mv "$SPEC/.quorate" "$WORK/state"

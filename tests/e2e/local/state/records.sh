@@ -140,7 +140,7 @@ leftovers_are_removed() {
     "$data.quorate-unrelated" "$WORK/precious/x"; do
     assert_file "$stays"
   done
-  q 0 clean -all -auto-approve -json
+  q 0 clean -include-rollback -auto-approve -json
   assert_no_output "rollback points after -all" find "$SPEC/members" -maxdepth 2 -name 'data.quorate-*-v3.1.20*' ! -type l
   assert_eq "$(json "$WORK/OUT" '[.clean.removed[] | select(test("data.quorate-"))] | length')" 3 "rollback points in -json"
   assert_no_file "$store/3.1.20"

@@ -61,7 +61,7 @@ log "a restore needs the identity"
 etcdctl3 put data/password changed >/dev/null
 run_expect 1 quorate restore -auto-approve "$BACKUP"
 assert_contains "$ERR" "-age-key=FILE"
-run_expect 1 quorate restore -identity=key.txt "$BACKUP"
+run_expect 1 quorate restore -age-key=key.txt "$BACKUP"
 assert_contains "$(grep -e -auto-approve <<<"$ERR")" "$BACKUP"
 run_page backups#encrypt-backups
 assert_eq "$(etcdctl3 get --print-value-only data/password)" hush-in-etcd "the restored value"

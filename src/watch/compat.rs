@@ -1,3 +1,0 @@
-//! Exported items that only earlier releases need.
-
-crate::units::renamed!(super: CheckResult as Look);
