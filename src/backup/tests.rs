@@ -10,7 +10,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use time::OffsetDateTime;
 use tokio::task::JoinHandle;
 
 use super::error::BackupError;
@@ -25,7 +24,7 @@ use crate::etcd::testing::{RealMember, release};
 use crate::etcd::{Client, SnapshotDb};
 use crate::host::Host;
 use crate::spec::model::{Become, Connection, Verify};
-use crate::units::{ClusterId, ClusterName, MemberName, Version};
+use crate::units::{ClusterId, ClusterName, MemberName, Timestamp, Version};
 
 struct Fixture {
     member: RealMember,
@@ -106,7 +105,7 @@ impl Fixture {
                 listens_on: listens_on(&self.tools),
                 login: None,
             },
-            now: OffsetDateTime::UNIX_EPOCH,
+            now: Timestamp::EPOCH,
             progress: &|_| {},
         };
         change(&mut request);

@@ -42,7 +42,7 @@ pub(super) fn backup_summary(kept: &StoredBackup) -> BackupSummary {
     BackupSummary {
         id: manifest.id.clone(),
         cluster: manifest.cluster.clone(),
-        taken_at: manifest.taken_at.clone(),
+        taken_at: manifest.taken_at,
         member: manifest.member.clone(),
         version: manifest.server_version.clone(),
         revision: manifest.v3.as_ref().map(|v3| v3.revision),

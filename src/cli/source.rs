@@ -67,9 +67,9 @@ fn parse_time(text: &str) -> Result<Target, String> {
     }
     let ago = || {
         let age: Age = text.strip_suffix("ago").unwrap_or(text).trim().parse().ok()?;
-        Some(Timestamp::now().minus(age.duration()))
+        Some(Timestamp::now() - age.duration())
     };
-    Timestamp::parse(&to_rfc_3339(text)).or_else(ago).map(Target::Time).ok_or_else(|| {
+    to_rfc_3339(text).parse().ok().or_else(ago).map(Target::Time).ok_or_else(|| {
         "expected a time with its zone, such as 2026-01-31T10:15:00Z or 2026-01-31T11:15:00+01:00, a duration such as 10m, \
          or latest"
             .to_owned()
@@ -97,13 +97,14 @@ pub(super) fn parse_bump(text: &str) -> Result<u64, String> {
 
 #[cfg(test)]
 mod tests {
+    use crate::units::timestamp::time;
     use std::time::Duration;
 
     use super::*;
 
     #[test]
     fn a_time_is_accepted_as_common_tools_print_it() {
-        let expected = Ok(Target::Time(Timestamp::parse("2026-01-31T10:15:00Z").unwrap()));
+        let expected = Ok(Target::Time(time("2026-01-31T10:15:00Z")));
         for text in [
             "2026-01-31T10:15:00.000Z",
             "2026-01-31T11:15:00+01:00",
@@ -123,9 +124,9 @@ mod tests {
     #[test]
     fn a_duration_means_that_long_ago() {
         for text in ["10m", "10m ago"] {
-            let earliest = Timestamp::now().minus(Duration::from_secs(600));
+            let earliest = Timestamp::now() - Duration::from_secs(600);
             let Ok(Target::Time(time)) = parse_time(text) else { panic!("{text}") };
-            assert!((earliest..=Timestamp::now().minus(Duration::from_secs(600))).contains(&time), "{text}");
+            assert!((earliest..=Timestamp::now() - Duration::from_secs(600)).contains(&time), "{text}");
         }
     }
 

@@ -9,7 +9,7 @@ use super::screen::{Format, Screen};
 use super::signals::{exit_interrupted, interrupts_before_run};
 use crate::execute::event::Event;
 use crate::plan::model::StepId;
-use crate::state::timestamp;
+use crate::units::Timestamp;
 use crate::view::{Reporter, TerminalKind};
 
 /// Awaits an observation. If it is slow, reports what it is waiting for and the timeout.
@@ -61,7 +61,7 @@ async fn notify_if_slow(
         () = &mut observation => {}
         () = tokio::time::sleep(LINE_NOTICE_DELAY) => {
             let label = screen.label.as_ref().map(|cluster| format!("{cluster}: ")).unwrap_or_default();
-            screen.err.write(&format!("{} {label}{what}\n", timestamp()));
+            screen.err.write(&format!("{} {label}{what}\n", Timestamp::now()));
             observation.await;
         }
     }

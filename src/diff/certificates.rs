@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use time::OffsetDateTime;
 
 use super::DiffInput;
 use crate::erased::Order as _;
@@ -18,7 +17,7 @@ use crate::health::{Judged, NotMade};
 use crate::knowledge::Feature;
 use crate::pki::{Authorities, Authority, Certificate};
 use crate::spec::model::Certificates;
-use crate::units::{MemberName, Problem};
+use crate::units::{MemberName, Problem, Timestamp};
 
 const WILDCARDS: [&str; 3] = ["", "0.0.0.0", "::"];
 
@@ -31,7 +30,7 @@ pub(crate) struct Observed {
     pub kubeadm: BTreeMap<MemberName, KubeadmFiles>,
     /// The certificate chain of the `client` block, if it has one.
     pub client: Vec<Certificate>,
-    pub now: OffsetDateTime,
+    pub now: Timestamp,
 }
 
 impl Observed {

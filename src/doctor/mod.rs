@@ -13,7 +13,6 @@ use std::time::Duration;
 pub(crate) use latency::{COMMIT, FSYNC, Limits, ROUND_TRIP};
 pub(crate) use measure::{ClockOffset, Latency, Link, Measured, format_latency};
 use serde::Serialize;
-use time::OffsetDateTime;
 
 use crate::drift::status::Status;
 use crate::drift::{NewestBackup, Outcome};
@@ -26,7 +25,7 @@ use crate::health::exposure::Exposure;
 use crate::knowledge::Knowledge;
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, DriftPolicy};
-use crate::units::MemberName;
+use crate::units::{MemberName, Timestamp};
 
 pub(crate) struct DoctorInput<'a> {
     pub cluster: &'a Cluster,
@@ -39,7 +38,7 @@ pub(crate) struct DoctorInput<'a> {
     pub clocks: &'a BTreeMap<MemberName, ClockOffset>,
     /// `Err` says why the backups cannot be listed.
     pub newest_backup: Result<Option<NewestBackup>, String>,
-    pub now: OffsetDateTime,
+    pub now: Timestamp,
 }
 
 #[derive(Debug, Clone, Serialize)]

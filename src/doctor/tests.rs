@@ -10,6 +10,7 @@ use crate::health::catalogue::{DoctorCheck, DoctorSeverity};
 use crate::health::causes::tests::NOW;
 use crate::plan::tests::builders::*;
 use crate::spec::model::DriftPolicy;
+use crate::units::timestamp::time;
 use crate::units::{Bytes, Histogram, Revision};
 use crate::view::Style;
 use crate::view::health::doctor::doctor_text;
@@ -54,7 +55,7 @@ impl Case {
             after: &self.after.inventory,
             window: Duration::from_secs(10),
             clocks: &MEMBERS.into_iter().zip(self.clocks_ms).map(clock).collect(),
-            newest_backup: Ok(Some(NewestBackup { id: "b".to_owned(), taken_at: self.backup_at.to_owned() })),
+            newest_backup: Ok(Some(NewestBackup { id: "b".to_owned(), taken_at: time(self.backup_at) })),
             now: NOW,
         };
         let status = status_at(input.cluster, input.after, &KNOWLEDGE, NOW);

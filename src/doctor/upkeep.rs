@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{DoctorFinding, DoctorInput};
-use crate::drift::memory::{age, format_duration};
+use crate::drift::memory::format_duration;
 use crate::facts::inventory::KeyUsage;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::catalogue::{DoctorCheck, DoctorSeverity};
@@ -120,7 +120,10 @@ fn backup(input: &DoctorInput<'_>) -> Option<DoctorFinding> {
     let measured = match input.newest_backup.as_ref().ok()? {
         None => "Quorate has none of this cluster".to_owned(),
         Some(backup) => {
-            let age = age(&backup.taken_at, input.now).filter(|age| *age > max_age.duration())?;
+            let age = input.now.since(backup.taken_at);
+            if age <= max_age.duration() {
+                return None;
+            }
             format!("the newest, {}, is {} old", backup.id, format_duration(age))
         }
     };

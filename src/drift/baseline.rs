@@ -18,7 +18,7 @@ use crate::health::identity::forks::is_at_declared_addresses;
 use crate::health::{Judged, NotMade, one};
 use crate::knowledge::Knowledge;
 use crate::spec::model::{Cluster, Connection, DriftPolicy, Member};
-use crate::units::{ClusterId, ClusterName, ConstFix, MemberName, Problem, Sha256, Version, const_fix, whole_second};
+use crate::units::{ClusterId, ClusterName, ConstFix, MemberName, Problem, Sha256, Timestamp, Version, const_fix};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Baseline {
@@ -62,7 +62,7 @@ pub struct Baseline {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct MemberBaseline {
     /// When this was first observed, in RFC 3339 format (UTC).
-    pub(super) seen_at: String,
+    pub(super) seen_at: Timestamp,
     /// The digest of the unit file and its drop-ins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) unit_sha256: Option<Sha256>,
@@ -81,12 +81,12 @@ pub(super) struct MemberBaseline {
 
 impl MemberBaseline {
     /// Returns `None` unless the member responds, because half of the facts would be unknown.
-    fn observe(member: &SurveyedMember<'_>, seen_at: &str, knowledge: &Knowledge) -> Option<Self> {
+    fn observe(member: &SurveyedMember<'_>, seen_at: Timestamp, knowledge: &Knowledge) -> Option<Self> {
         let facts = member.facts();
         let etcd = member.etcd()?;
         let service = member.host().and_then(|host| host.service());
         Some(Self {
-            seen_at: seen_at.to_owned(),
+            seen_at,
             unit_sha256: service.and_then(|service| service.definition_sha256()),
             options: facts.map(|facts| options_of(facts, knowledge)).unwrap_or_default(),
             environment_unread: facts.is_none_or(|facts| facts.environment_unread && facts.config_file.is_none()),
@@ -96,7 +96,7 @@ impl MemberBaseline {
     }
 
     fn is_same(&self, other: &Self) -> bool {
-        let without_timestamp = |one: &Self| Self { seen_at: String::new(), ..one.clone() };
+        let without_timestamp = |one: &Self| Self { seen_at: Timestamp::EPOCH, ..one.clone() };
         without_timestamp(self) == without_timestamp(other)
     }
 }
@@ -185,7 +185,7 @@ impl Baseline {
     pub fn renewed(&self, inventory: &Inventory, knowledge: &Knowledge) -> Self {
         let survey = Survey::from_inventory(inventory);
         let observed = survey.members.iter().filter_map(|member| {
-            let now = MemberBaseline::observe(member, &inventory.taken_at, knowledge)?;
+            let now = MemberBaseline::observe(member, inventory.taken_at, knowledge)?;
             // Keep the time at which this state was first observed.
             let before = self.members.get(&member.view.name).filter(|before| before.is_same(&now));
             Some((member.view.name.clone(), before.cloned().unwrap_or(now)))
@@ -313,7 +313,7 @@ pub fn binary(input: &Input<'_>, member: &SurveyedMember<'_>) -> Option<Vec<Prob
     if member.etcd().is_none_or(|etcd| etcd.server_version != *version) {
         return None;
     }
-    let declared = || format!("etcd {version} as of {}, sha256 {}", whole_second(&before.seen_at), old.short());
+    let declared = || format!("etcd {version} as of {}, sha256 {}", before.seen_at.whole_second(), old.short());
     let found = (*old != now).then(|| Problem::new(declared(), format!("the process runs sha256 {}", now.short())));
     Some(found.into_iter().collect())
 }
@@ -326,7 +326,7 @@ pub fn check_peer_urls(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged
         return Err(NotMade::unknown("its peer URLs are unknown"));
     }
     one((before.peer_urls != now).then(|| {
-        let declared = format!("{}, as of {}", before.peer_urls.join(", "), whole_second(&before.seen_at));
+        let declared = format!("{}, as of {}", before.peer_urls.join(", "), before.seen_at.whole_second());
         Problem::new(declared, now.join(", "))
     }))
 }
@@ -349,7 +349,7 @@ pub fn options(input: &Input<'_>, member: &SurveyedMember<'_>, facts: &MemberFac
         None => format!("{name} is not set"),
     };
     let differing = undeclared.filter(|name| before.options.get(*name) != now.get(*name)).map(|name| {
-        let declared = format!("{}, as of {}", describe(name, before.options.get(name)), whole_second(&before.seen_at));
+        let declared = format!("{}, as of {}", describe(name, before.options.get(name)), before.seen_at.whole_second());
         Problem::new(declared, describe(name, now.get(name))).about(name).fix(REVERT_OR_ACCEPT_HINT)
     });
     Ok(differing.collect())

@@ -36,7 +36,7 @@ pub struct NotificationState {
     pub webhook: Notified,
     pub alertmanager: Notified,
     /// When each current finding was first observed, in RFC 3339 format.
-    pub since: BTreeMap<Key, String>,
+    pub since: BTreeMap<Key, crate::units::Timestamp>,
 }
 
 /// The changes to notify a receiver of.

@@ -1,8 +1,5 @@
 //! Records the checks of each member: those of its health, and whether it matches the spec and would survive a restart.
 
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
-
 use crate::diff::{Aspect, Diff};
 use crate::drift::judge::Judge;
 use crate::drift::memory::format_duration;
@@ -61,13 +58,15 @@ pub fn certificate_expiries(survey: &Survey<'_>) -> Vec<CertificateEnd> {
         let quorate_certificate = member.host().and_then(|host| host.client_certificate.as_ref());
         let known = member.facts().into_iter().flat_map(|facts| &facts.certificates).chain(quorate_certificate);
         let generated = member.host().into_iter().flat_map(|host| &host.vitals.generated_certificates);
-        let known = known.chain(generated).filter(|certificate| !certificate.not_after.is_empty());
         known
-            .map(|certificate| CertificateEnd {
-                member: member.view.name.clone(),
-                option: certificate.option.clone(),
-                path: certificate.path.clone(),
-                not_after: certificate.not_after.clone(),
+            .chain(generated)
+            .filter_map(|certificate| {
+                Some(CertificateEnd {
+                    member: member.view.name.clone(),
+                    option: certificate.option.clone(),
+                    path: certificate.path.clone(),
+                    not_after: certificate.validity?.not_after,
+                })
             })
             .collect::<Vec<_>>()
     };
@@ -221,11 +220,10 @@ fn expires_soon(input: &Input<'_>, certificate: &CertificateFacts) -> Option<Pro
     if !certificate.valid_now {
         return None;
     }
-    let end = OffsetDateTime::parse(&certificate.not_after, &Rfc3339).ok()?;
-    let left = std::time::Duration::try_from(end - input.now).ok()?;
-    (left <= min_validity.duration()).then(|| {
-        let found =
-            format!("{} expires at {}, in {}", describe(certificate), certificate.not_after, format_duration(left));
+    let end = certificate.validity?.not_after;
+    let left = end.since(input.now);
+    (end >= input.now && left <= min_validity.duration()).then(|| {
+        let found = format!("{} expires at {end}, in {}", describe(certificate), format_duration(left));
         Problem::new(format!("certificates are valid for more than {min_validity}"), found)
     })
 }

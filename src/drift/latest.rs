@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use time::OffsetDateTime;
-
 use crate::drift::Drift;
 use crate::drift::trouble::Trouble;
-use crate::units::ClusterName;
+use crate::units::{ClusterName, Timestamp};
 
 /// The timeout of a whole drift check. Each wait within it also has its own timeout.
 pub(crate) const CHECK_TIMEOUT: Duration = Duration::from_secs(300);
@@ -17,7 +15,7 @@ pub struct Last {
     pub cluster: Option<ClusterName>,
     pub drift: Result<Drift, Trouble>,
     pub took: Duration,
-    pub at: OffsetDateTime,
+    pub at: Timestamp,
     pub counts: Counts,
 }
 

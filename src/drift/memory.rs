@@ -2,9 +2,6 @@
 
 use std::time::Duration;
 
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
-
 use crate::drift::judge::Judge;
 use crate::drift::{Check, Input, LastRun, LogDamage, RunOutcome};
 use crate::facts::survey::Survey;
@@ -13,7 +10,7 @@ use crate::plan::commands::unattended::Owed;
 use crate::plan::model::Refusal;
 use crate::plan::options_differ;
 use crate::plan::preconditions::data_swap::{self, Notes};
-use crate::units::{Age, Problem, Span, fix, quorate};
+use crate::units::{Age, Problem, Span, Timestamp, fix, quorate};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
     judge.record(Check::ReplacementUnderWay, None, replacement(input));
@@ -41,7 +38,7 @@ pub fn nothing_owed(owed: &Result<Vec<Owed>, String>) -> Judged {
 }
 
 /// A store that cannot be read is a finding, because nothing can be restored from it either.
-fn log_current(input: &Input<'_>, until: &Result<OffsetDateTime, String>) -> Judged {
+fn log_current(input: &Input<'_>, until: &Result<Timestamp, String>) -> Judged {
     let timeout = input.cluster.backup.retention.log_timeout();
     let until = match until {
         Ok(until) => *until,
@@ -50,9 +47,9 @@ fn log_current(input: &Input<'_>, until: &Result<OffsetDateTime, String>) -> Jud
             return one(Some(text.with_hints(&input.memory.backup_hints)));
         }
     };
-    let lag = Duration::try_from(input.now - until).unwrap_or_default();
+    let lag = input.now.since(until);
     one((lag > timeout).then(|| {
-        let end = until.replace_nanosecond(0).unwrap_or(until).format(&Rfc3339).unwrap_or_default();
+        let end = until.whole_second();
         let declared = format!("a change log no more than {} behind", Span::from(timeout));
         Problem::new(declared, format!("what it can restore ends at {end}, {} ago", format_duration(lag)))
     }))
@@ -169,22 +166,13 @@ fn newest_backup(input: &Input<'_>, max_age: Age) -> Judged {
         Ok(None) => return one(Some(Problem::new(declared, "no backup of this cluster"))),
         Err(why) => return one(Some(Problem::new(declared, why).with_hints(&input.memory.backup_hints))),
     };
-    let Some(age) = age(&backup.taken_at, input.now) else {
-        let found = format!("backup {} has no valid timestamp", backup.id);
-        return one(Some(Problem::new(declared, found)));
-    };
+    let age = input.now.since(backup.taken_at);
     one((age > max_age.duration()).then(|| {
         Problem::new(
             declared,
             format!("the latest backup, {}, was taken at {}, {} ago", backup.id, backup.taken_at, format_duration(age)),
         )
     }))
-}
-
-/// Returns how long ago a timestamp was, or zero if it is in the future.
-pub fn age(timestamp: &str, now: OffsetDateTime) -> Option<Duration> {
-    let timestamp = OffsetDateTime::parse(timestamp, &Rfc3339).ok()?;
-    Some(Duration::try_from(now - timestamp).unwrap_or_default())
 }
 
 /// Formats a duration in days if it is two days or more, otherwise in hours and minutes.

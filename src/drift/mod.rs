@@ -33,7 +33,6 @@ pub(crate) use cluster::compares_hashes;
 use judge::Judge;
 use restart::RestartBlockers;
 use serde::{Deserialize, Serialize};
-use time::OffsetDateTime;
 
 use crate::diff::certificates::Observed;
 use crate::diff::{Aspect, Diff, obsolete};
@@ -50,7 +49,7 @@ use crate::plan::commands::rebuild::outlook::RestoreOutlook;
 use crate::plan::commands::unattended::Owed;
 use crate::plan::model::ReleasePin;
 use crate::spec::model::{Cluster, DriftPolicy, ExposurePolicy, ToolPolicy};
-use crate::units::{ClusterName, Fix, MemberName, TypedFixes, Version};
+use crate::units::{ClusterName, Fix, MemberName, Timestamp, TypedFixes, Version};
 
 /// The input of drift detection.
 #[derive(Clone, Copy)]
@@ -62,7 +61,7 @@ pub struct Input<'a> {
     /// The declared release for each architecture, if it is on this machine. A drift check never fetches a release.
     pub releases: &'a [ReleasePin],
     pub memory: &'a Memory,
-    pub now: OffsetDateTime,
+    pub now: Timestamp,
 }
 
 /// The history of a cluster, from the state directory.
@@ -76,7 +75,7 @@ pub struct Memory {
     pub backup_hints: Vec<String>,
     /// The time up to which the change log can restore every write, or why it can restore nothing. `None` if the store is
     /// known to have no log.
-    pub log_until: Option<Result<OffsetDateTime, String>>,
+    pub log_until: Option<Result<Timestamp, String>>,
     /// `None` if there is no log, or it cannot be read.
     pub log_damage: Option<Vec<LogDamage>>,
     /// The baseline of the members' startup options, if an earlier check recorded one.
@@ -94,7 +93,7 @@ impl Memory {
 pub struct NewestBackup {
     pub id: String,
     /// When the cluster was observed, in RFC 3339 format (UTC).
-    pub taken_at: String,
+    pub taken_at: Timestamp,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -137,7 +136,7 @@ pub struct Drift {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub running: BTreeSet<Version>,
     /// When the cluster was observed, in RFC 3339 format (UTC).
-    pub looked_at: String,
+    pub looked_at: Timestamp,
     /// The ID of a run in progress, if any. Whatever it is changing is in an intermediate state.
     pub under_way: Option<String>,
     /// The findings that this run explains. No notification is sent about them.
@@ -152,7 +151,7 @@ pub struct Drift {
     /// The expiry times of the members' certificates.
     pub certificates: Vec<CertificateEnd>,
     /// When the latest backup was taken, in RFC 3339 format. `None` if there is no backup or the time is unknown.
-    pub newest_backup: Option<String>,
+    pub newest_backup: Option<Timestamp>,
     /// The known flaws of the members' releases. Absent if that is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) exposure: Option<Exposure>,
@@ -217,7 +216,7 @@ pub struct CertificateEnd {
     pub option: String,
     pub path: String,
     /// The expiry time, in RFC 3339 format.
-    pub not_after: String,
+    pub not_after: Timestamp,
 }
 
 impl PartialEq for Finding {
@@ -382,14 +381,14 @@ pub(crate) fn find(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
         cluster: input.cluster.name.clone(),
         declared: input.cluster.version.clone(),
         running: survey.members.iter().filter_map(|it| Some(it.etcd()?.server_version.clone())).collect(),
-        looked_at: input.inventory.taken_at.clone(),
+        looked_at: input.inventory.taken_at,
         under_way: last_run.filter(|run| run.outcome == RunOutcome::UnderWay).map(|run| run.id.clone()),
         muted: Vec::new(),
         checks,
         findings,
         causes,
         certificates: host::certificate_expiries(&survey),
-        newest_backup: newest_backup.map(|backup| backup.taken_at.clone()),
+        newest_backup: newest_backup.map(|backup| backup.taken_at),
         exposure: exposure.ok(),
         advice,
     }

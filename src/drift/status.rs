@@ -1,7 +1,6 @@
 //! The current status of a cluster: each member, the cluster as a whole, and any health problems.
 
 use serde::Serialize;
-use time::OffsetDateTime;
 
 use crate::drift::{self, Baseline, Check, CheckResult, Drift, Finding, Memory};
 use crate::erased::Order as _;
@@ -16,7 +15,8 @@ use crate::knowledge::Knowledge;
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, DriftPolicy, Toggle};
 use crate::units::{
-    Bytes, ClusterId, ClusterIdentity, ClusterName, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Version,
+    Bytes, ClusterId, ClusterIdentity, ClusterName, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Timestamp,
+    Version,
 };
 
 /// The current status of a cluster.
@@ -26,7 +26,7 @@ pub struct Status {
     pub cluster: ClusterName,
     pub declared: Version,
     /// When the cluster was observed, in RFC 3339 format (UTC).
-    pub looked_at: String,
+    pub looked_at: Timestamp,
     /// The ID of a run in progress, if any. Whatever it is changing is in an intermediate state.
     pub under_way: Option<String>,
     /// The pauses of unattended work, and the reservation of a stop.
@@ -163,7 +163,7 @@ pub(crate) fn with_baseline(
     knowledge: &Knowledge,
     as_left: Option<Baseline>,
     extras: &drift::Extras<'_>,
-    now: OffsetDateTime,
+    now: Timestamp,
 ) -> Status {
     let survey = Survey::from_inventory(inventory);
     let has_hashes = survey.serving().any(|(_, etcd)| etcd.hash_kv.is_some());
@@ -189,7 +189,7 @@ pub(crate) fn with_baseline(
     Status {
         cluster: cluster.name.clone(),
         declared: cluster.version.clone(),
-        looked_at: inventory.taken_at.clone(),
+        looked_at: inventory.taken_at,
         under_way: None,
         holds: inventory.pause_files().collect(),
         cluster_id: survey.cluster_id(),

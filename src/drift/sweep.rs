@@ -6,13 +6,12 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use time::OffsetDateTime;
 
 use crate::drift::Drift;
 use crate::drift::latest::{Counts, Last};
 use crate::drift::trouble::Trouble;
 use crate::erased::CollectMap as _;
-use crate::units::{ClusterName, Sha256};
+use crate::units::{ClusterName, Sha256, Timestamp};
 
 pub(crate) const MAX_SHARDS: u32 = 1024;
 
@@ -26,8 +25,7 @@ pub(crate) struct Checked {
     pub drift: Result<Drift, Trouble>,
     pub took: Duration,
     /// When the check ended.
-    #[serde(with = "time::serde::rfc3339")]
-    pub at: OffsetDateTime,
+    pub at: Timestamp,
 }
 
 impl Checked {
@@ -99,8 +97,7 @@ pub(crate) struct ShardResult {
     pub shard: Shard,
     /// The value of `-sweep`, which tells the shards of one sweep from those of another.
     pub sweep: Option<String>,
-    #[serde(with = "time::serde::rfc3339")]
-    pub finished_at: OffsetDateTime,
+    pub finished_at: Timestamp,
     pub clusters: Vec<Checked>,
 }
 
@@ -145,7 +142,7 @@ pub(crate) fn merge(
     stored: Vec<StoredShard>,
     sweep: Option<&str>,
     max_age: Duration,
-    now: OffsetDateTime,
+    now: Timestamp,
 ) -> Option<(Shards, BTreeMap<ClusterName, Checked>)> {
     let readable = stored.iter().filter(|(shard, _)| shard.is_valid());
     let readable = readable.filter_map(|(shard, result)| Some((shard.count, result.as_ref().ok()?)));
@@ -160,8 +157,8 @@ pub(crate) fn merge(
             None => ShardGap::NoResult,
             Some(Err(reason)) => ShardGap::Unreadable { reason },
             Some(Ok(result)) if result.sweep != shards.sweep => ShardGap::OtherSweep { sweep: result.sweep },
-            Some(Ok(result)) if now - result.finished_at > max_age => {
-                ShardGap::TooOld { age_seconds: (now - result.finished_at).whole_seconds().unsigned_abs() }
+            Some(Ok(result)) if now.since(result.finished_at) > max_age => {
+                ShardGap::TooOld { age_seconds: now.since(result.finished_at).as_secs() }
             }
             Some(Ok(result)) => {
                 clusters.extend(result.clusters.into_iter().map(|checked| (checked.cluster.clone(), checked)));
@@ -175,13 +172,12 @@ pub(crate) fn merge(
 
 #[cfg(test)]
 mod tests {
-    use time::macros::datetime;
 
     use super::*;
     use crate::drift::tests::scenario;
     use crate::plan::tests::builders::healthy;
 
-    const NOW: OffsetDateTime = datetime!(2026-03-01 12:00 UTC);
+    const NOW: Timestamp = Timestamp::from_utc(jiff::civil::datetime(2026, 3, 1, 12, 0, 0, 0));
     const HOUR: Duration = Duration::from_secs(3600);
 
     fn stored(shard: &str, sweep: Option<&str>, minutes_ago: u64) -> StoredShard {

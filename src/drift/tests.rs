@@ -5,9 +5,6 @@ mod foreign_members;
 mod restart;
 mod unknown;
 
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
-
 use crate::drift::status::{self, Role, Status};
 use crate::drift::{
     Baseline, Check, Drift, Extras, Finding, Input, LastRun, Memory, NewestBackup, Outcome, RunOutcome, Severity, find,
@@ -18,9 +15,9 @@ use crate::knowledge::Knowledge;
 use crate::plan::model::Replacement;
 use crate::plan::tests::builders::*;
 use crate::spec::model::{Cluster, DriftPolicy, Toggle};
-use crate::units::{Bytes, ClusterId, RaftIndex, Sha256};
+use crate::units::timestamp::time;
+use crate::units::{Bytes, ClusterId, RaftIndex, Sha256, Timestamp};
 use crate::view::testing::fixtures::whole_rollback;
-use crate::view::whole_second;
 
 /// A situation, plus the other inputs of drift detection.
 #[derive(Clone)]
@@ -51,7 +48,7 @@ impl DriftScenario {
 
     fn backup(mut self, taken_at: &str) -> Self {
         let id = "20251231T000000Z-b".to_owned();
-        let taken_at = taken_at.to_owned();
+        let taken_at = time(taken_at);
         self.memory.newest_backup = Ok(Some(NewestBackup { id, taken_at }));
         self
     }
@@ -100,8 +97,8 @@ impl DriftScenario {
     }
 }
 
-fn now() -> OffsetDateTime {
-    OffsetDateTime::parse("2026-01-02T03:04:05Z", &Rfc3339).unwrap()
+fn now() -> Timestamp {
+    time("2026-01-02T03:04:05Z")
 }
 
 #[track_caller]
@@ -114,12 +111,7 @@ pub(super) fn status_of(situation: &Situation) -> Status {
 }
 
 /// The status of a cluster that has no history.
-pub fn status_at(
-    cluster: &Cluster,
-    inventory: &Inventory,
-    knowledge: &Knowledge,
-    now: OffsetDateTime,
-) -> status::Status {
+pub fn status_at(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge, now: Timestamp) -> status::Status {
     let policy = DriftPolicy { compare_small: crate::spec::model::Toggle::Off, ..DriftPolicy::default() };
     status::with_baseline(cluster, &policy, inventory, knowledge, None, &Extras::default(), now)
 }
@@ -257,7 +249,7 @@ fn manual_changes_are_reported() {
     let now = DriftScenario { situation: by_hand, ..before };
     let found = now.assert_findings(&[Check::UnitUnchanged, Check::OptionsUnchanged, Check::OptionsUnchanged]);
     let texts: Vec<_> = found.iter().map(|finding| (finding.declared.as_str(), finding.found.as_str())).collect();
-    let declared = |text: &str| format!("{text}, as of {}", whole_second(&now.situation.inventory.taken_at));
+    let declared = |text: &str| format!("{text}, as of {}", now.situation.inventory.taken_at.whole_second());
     assert!(texts[0].0.starts_with("etcd.service as of ") && texts[0].1.contains("has changed"), "{texts:?}");
     assert_eq!(texts[1], (declared("max-txn-ops = \"128\"").as_str(), "max-txn-ops is not set"));
     assert_eq!(texts[2], (declared("snapshot-count is not set").as_str(), "snapshot-count = \"77\""));
@@ -470,7 +462,7 @@ fn certificates_that_expire_soon_are_reported() {
     let with = |not_after: &str, valid: bool| {
         healthy("3.5.37").facts("m1", |facts| {
             let mut own = certificate("cert-file", &["10.0.0.11"]);
-            own.not_after = not_after.to_owned();
+            own.validity.as_mut().unwrap().not_after = time(not_after);
             own.valid_now = valid;
             facts.certificates = vec![own];
         })
@@ -487,7 +479,10 @@ fn certificates_that_expire_soon_are_reported() {
     let unreadable = with("2026-02-20T00:00:00Z", true)
         .facts("m1", |facts| facts.certificates[0].problem = Some("it does not exist".to_owned()));
     assert_findings(unreadable, &[Check::CertificateReadable]);
-    assert_eq!(scenario(with("2026-02-20T00:00:00Z", true)).drift().certificates[0].not_after, "2026-02-20T00:00:00Z");
+    assert_eq!(
+        scenario(with("2026-02-20T00:00:00Z", true)).drift().certificates[0].not_after,
+        time("2026-02-20T00:00:00Z")
+    );
 }
 
 #[test]
@@ -500,7 +495,6 @@ fn old_backups_are_reported_if_the_spec_sets_a_maximum_age() {
     assert!(found[0].found.ends_with("3 days ago"), "{found:?}");
     let none = daily(scenario(healthy("3.5.37"))).assert_findings(&[Check::BackupRecent]);
     assert_eq!(none[0].found, "no backup of this cluster");
-    daily(scenario(healthy("3.5.37")).backup("yesterday")).assert_findings(&[Check::BackupRecent]);
     let mut unreadable = daily(scenario(healthy("3.5.37")));
     unreadable.memory.newest_backup = Err("permission denied".to_owned());
     unreadable.assert_findings(&[Check::BackupRecent]);

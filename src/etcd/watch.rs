@@ -184,7 +184,7 @@ impl Watch {
         if response.canceled {
             return Err(self.error(&Status::aborted(response.cancel_reason)));
         }
-        let at = Timestamp::now().0;
+        let at = Timestamp::now().unix_millis();
         let mut transactions = Vec::<Transaction>::new();
         for event in response.events {
             let is_deletion = event.r#type() == pb::event::EventType::Delete;

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::inventory::{HostFacts, Inventory};
-use crate::units::{MemberName, Timestamp, whole_second};
+use crate::units::{MemberName, Timestamp};
 
 /// A file that pauses unattended work on its host. `probe/main.sh` reads it.
 pub(crate) const PAUSE_FILE: &str = "/etc/quorate/pause";
@@ -80,7 +80,7 @@ impl Hold {
 
 impl fmt::Display for Hold {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let until = self.until().map(|end| format!(" until {}", whole_second(&end.to_string()))).unwrap_or_default();
+        let until = self.until().map(|end| format!(" until {}", end.whole_second())).unwrap_or_default();
         match self {
             Self::Pause(Pause { member, reason, who, .. }) => {
                 let subject = member.as_ref().map_or("the cluster", MemberName::as_str);

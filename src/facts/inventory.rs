@@ -24,7 +24,7 @@ pub use launch::{LaunchFacts, PublishedPort};
 pub(crate) use member::BOOTSTRAP_OPTIONS;
 pub use member::{
     BinaryFacts, CertificateFacts, DeniedFile, MemberFacts, NextStart, OptionFact, OptionSource, OwningPackage,
-    PackageManager, Permission, RestartFacts,
+    PackageManager, Permission, RestartFacts, Validity,
 };
 pub(crate) use vitals::{Dial, DialOutcome, Limit, PeerIdentity, RecentLog, Vitals};
 
@@ -32,7 +32,7 @@ pub use crate::etcd::{Alarm, HashKv, ListedMember};
 pub(crate) use crate::etcd::{KeyUsage, Metrics, Usage};
 use crate::facts::identity::{HostMarker, Identification, IdentityRecord, RebuildAttempt};
 use crate::spec::capabilities::MemberAccess;
-use crate::units::{Bytes, ClusterName, MemberName};
+use crate::units::{Bytes, ClusterName, MemberName, Timestamp};
 
 /// A value that was observed, or a human-readable reason why it is unknown.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -65,7 +65,7 @@ impl<T> Observed<T> {
 pub struct Inventory {
     pub cluster: ClusterName,
     /// The time of the observation, as RFC 3339 in UTC. For display only: no decision depends on it.
-    pub taken_at: String,
+    pub taken_at: Timestamp,
     /// One entry for each declared member, in the order of the spec.
     pub members: Vec<MemberView>,
     /// Directories on the controller. Empty if they were not checked.

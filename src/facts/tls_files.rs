@@ -1,9 +1,8 @@
 //! The certificate and CA files of a member, and the ports on which they are in use.
 
-use time::OffsetDateTime;
-
 use crate::etcd::{Handshake, TlsAccess};
 use crate::pki::{Authorities, Authority, Certificate, Usage};
+use crate::units::Timestamp;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Side {
@@ -28,7 +27,7 @@ impl Side {
 
     /// Returns the identity for a handshake with this port. etcd would log a rejection if a peer port with its own CA
     /// were shown the client's.
-    pub fn identity(self, all: &Authorities, client: Option<&TlsAccess>, now: OffsetDateTime) -> Option<TlsAccess> {
+    pub fn identity(self, all: &Authorities, client: Option<&TlsAccess>, now: Timestamp) -> Option<TlsAccess> {
         let mut identity = client?.clone();
         if self == Self::Peer
             && let Some(peer) = all.peer.as_ref()

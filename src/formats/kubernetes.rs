@@ -52,7 +52,7 @@ impl Lifecycle {
             Some(envelope) => deletion_in_protobuf(envelope),
             None => serde_json::from_slice::<JsonObject>(value).ok().map(|object| {
                 let JsonMetadata { deletion_timestamp, deletion_grace_period_seconds } = object.metadata;
-                let due = deletion_timestamp.map(|text| Timestamp::parse(&text).unwrap_or_default());
+                let due = deletion_timestamp.map(|text| text.parse::<Timestamp>().unwrap_or_default());
                 Deletion { due, grace_seconds: deletion_grace_period_seconds.unwrap_or(0) }
             }),
         };
@@ -60,7 +60,7 @@ impl Lifecycle {
             None => Self::Unreadable,
             Some(Deletion { due: None, .. }) => Self::Active,
             Some(Deletion { due: Some(due), grace_seconds }) => {
-                Self::Terminating { since: due.minus(Duration::from_secs(grace_seconds)) }
+                Self::Terminating { since: due - Duration::from_secs(grace_seconds) }
             }
         }
     }
@@ -78,7 +78,7 @@ struct Deletion {
 
 fn deletion_in_protobuf(envelope: &[u8]) -> Option<Deletion> {
     let metadata = Envelope::decode(envelope).ok()?.object?.metadata?;
-    let due = metadata.deletion_timestamp.map(|time| Timestamp(time.seconds.saturating_mul(1000)));
+    let due = metadata.deletion_timestamp.map(|time| Timestamp::from_unix_millis(time.seconds.saturating_mul(1000)));
     Some(Deletion { due, grace_seconds: metadata.deletion_grace_period_seconds })
 }
 
@@ -155,7 +155,7 @@ mod tests {
 
     #[test]
     fn a_deletion_dates_from_before_its_grace_period() {
-        let since = Timestamp(30_000);
+        let since = Timestamp::from_unix_millis(30_000);
         let pod = b"k8s\0\x0a\x09\x0a\x02v1\x12\x03Pod\x12\x0b\x0a\x09\x0a\x01a\x4a\x02\x08\x3c\x50\x1e";
         assert_eq!(Lifecycle::of(pod), Lifecycle::Terminating { since });
         assert_eq!(Lifecycle::of(b"k8s\0\x12\x05\x0a\x03\x0a\x01a"), Lifecycle::Active);

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use serde_json::json;
-use time::macros::datetime;
 
 use super::common::{assert_safe_json, list_recursively};
 use super::{assert_displayable, choose, scratch};
@@ -13,6 +12,7 @@ use crate::plan::model::Plan;
 use crate::state::plan_file::{load, save};
 use crate::state::{Holder, LockSeen, ReadBack, State, StateError};
 use crate::units::Sha256;
+use crate::units::timestamp::time;
 use crate::view::{
     self, Again, RunRecord, Style, error_text, history_json, history_text, plan_json, plan_text, runs_json, runs_text,
     saved_text, stale_lock_text, unlock_json, unlock_text,
@@ -159,7 +159,7 @@ fn holder(bytes: &[u8]) {
     let state = State::at(&dir);
     std::fs::write(dir.join("lock"), bytes).expect("a file can be written");
     let status = state.lock_status().expect("the lock is readable");
-    let now = datetime!(2026-11-21 12:00 UTC);
+    let now = time("2026-11-21T12:00:00Z");
     assert_displayable(&unlock_text(&status, now, STYLE));
     assert_safe_json(&unlock_json(&status, false));
     if let LockSeen::Left(stale) = &status {

@@ -13,6 +13,7 @@ use crate::plan::testing::{KNOWLEDGE, cluster, listed, member_id, pin, version};
 use crate::plan::{Creation, Input};
 use crate::runtime::Templates;
 use crate::spec::model::{Cluster, Process, Runtime};
+use crate::units::timestamp::time;
 use crate::units::{Bytes, ClusterId, RaftIndex, RaftTerm, Revision, Version};
 use crate::view::{Style, plan_text, refusals_text};
 
@@ -87,7 +88,7 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
         identity: None,
         auth: None,
         cluster: declared.name.clone(),
-        taken_at: "2026-11-21T12:00:00Z".to_owned(),
+        taken_at: time("2026-11-21T12:00:00Z"),
         members: hosts
             .map(|(place, host)| MemberView {
                 name: declared.members[place].name.clone(),

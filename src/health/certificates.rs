@@ -1,7 +1,7 @@
 //! Checks of a member's certificates, by themselves and as its peers see them.
 
 use super::member_list;
-use crate::facts::inventory::CertificateFacts;
+use crate::facts::inventory::{CertificateFacts, Validity};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::host_of;
 use crate::spec::listed;
@@ -18,8 +18,8 @@ pub(crate) fn readable(certificate: &CertificateFacts) -> Option<Problem> {
 }
 
 pub(crate) fn valid(certificate: &CertificateFacts) -> Option<Problem> {
+    let Validity { not_before, not_after } = certificate.validity?;
     (certificate.problem.is_none() && !certificate.valid_now).then(|| {
-        let CertificateFacts { not_before, not_after, .. } = certificate;
         let observed = format!("{} is valid from {not_before} to {not_after}", describe(certificate));
         Problem::new("certificates are currently valid", observed)
     })

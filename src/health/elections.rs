@@ -2,14 +2,12 @@
 
 use std::time::Duration;
 
-use time::OffsetDateTime;
-
 use super::cluster::require_serving_member;
 use super::{Judged, NotMade, one};
 use crate::erased::Order as _;
 use crate::facts::inventory::Metrics;
 use crate::facts::survey::Survey;
-use crate::units::{MemberName, Problem, Span};
+use crate::units::{MemberName, Problem, Span, Timestamp};
 
 /// etcd's own alert fires at this many leader changes in [`ELECTION_WINDOW`].
 pub(crate) const ELECTIONS_IN_WINDOW: u64 = 4;
@@ -33,10 +31,10 @@ pub(crate) struct SlowMember<'a> {
 }
 
 /// Returns the leader changes of a process, if they are too many for its age.
-fn frequent_elections(metrics: &Metrics, now: OffsetDateTime) -> Option<Elections> {
+fn frequent_elections(metrics: &Metrics, now: Timestamp) -> Option<Elections> {
     // The first leader that a process learns of also counts as a change.
     let changes = metrics.leader_changes.saturating_sub(1);
-    let age = u64::try_from(now.unix_timestamp()).ok()?.saturating_sub(metrics.started_at?);
+    let age = u64::try_from(now.unix_seconds()).ok()?.saturating_sub(metrics.started_at?);
     let is_frequent = changes.saturating_mul(ELECTION_WINDOW.as_secs()) >= ELECTIONS_IN_WINDOW.saturating_mul(age);
     (changes >= MIN_ELECTIONS && is_frequent).then_some(Elections { changes, period: Span::from_secs(age) })
 }
@@ -48,9 +46,9 @@ pub(crate) fn may_have_burst(metrics: &Metrics) -> bool {
 
 /// Returns the leader changes that a process has logged in the last window, if they are too many. They hardly raise the
 /// rate of one that has run for months.
-fn burst(metrics: &Metrics, logged: &[i64], now: OffsetDateTime) -> Option<Elections> {
+fn burst(metrics: &Metrics, logged: &[i64], now: Timestamp) -> Option<Elections> {
     let started_at = i64::try_from(metrics.started_at?).ok()?;
-    let since = (now - ELECTION_WINDOW).unix_timestamp().max(started_at);
+    let since = (now - ELECTION_WINDOW).unix_seconds().max(started_at);
     let changes = logged.iter().filter(|at| **at >= since).count() as u64;
     let changes = changes.min(metrics.leader_changes.saturating_sub(1));
     (changes >= MIN_ELECTIONS).then_some(Elections { changes, period: ELECTION_WINDOW.into() })
@@ -62,7 +60,7 @@ pub(crate) fn voters_metrics<'a>(survey: &Survey<'a>) -> Result<Vec<(&'a MemberN
 }
 
 /// Every voter must have seen the elections, so a repair that restarts one also ends the problem.
-pub(crate) fn leader_stable(survey: &Survey<'_>, now: OffsetDateTime) -> Judged {
+pub(crate) fn leader_stable(survey: &Survey<'_>, now: Timestamp) -> Judged {
     require_serving_member(survey)?;
     if survey.serving_voters().any(|(_, etcd)| etcd.revision.is_none()) {
         return Err(NotMade::not_applicable("etcd 2 does not count its elections"));

@@ -3,15 +3,14 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
-use time::OffsetDateTime;
 
 use super::NotMade;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::{Flaw, FlawCondition, FlawKind, Knowledge, Support};
 use crate::spec::listed;
-use crate::units::{Minor, Problem, Version};
+use crate::units::{Minor, Problem, Timestamp, Version};
 
-const MAX_AGE_OF_FACTS: time::Duration = time::Duration::days(183);
+const MAX_AGE_OF_FACTS: jiff::SignedDuration = jiff::SignedDuration::from_hours(183 * 24);
 
 /// What the members' releases expose the cluster to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -152,12 +151,13 @@ impl ApplicableFlaw {
 }
 
 /// Finds why the known flaws may not be all. The facts are as old as the newest release that they list.
-pub(crate) fn outdated_facts(survey: &Survey<'_>, knowledge: &Knowledge, now: OffsetDateTime) -> Option<Problem> {
+pub(crate) fn outdated_facts(survey: &Survey<'_>, knowledge: &Knowledge, now: Timestamp) -> Option<Problem> {
     let is_unknown = |version: &&Version| knowledge.latest(version.minor()).is_none_or(|latest| *version > latest);
     let observed = match survey.members.iter().filter_map(version_of).find(is_unknown) {
         Some(version) => format!("a member runs etcd {version}, whose flaws this version of quorate does not know"),
         None => {
-            let date = knowledge.newest_release_date().filter(|date| now.date() - *date > MAX_AGE_OF_FACTS)?;
+            let date =
+                knowledge.newest_release_date().filter(|date| now.date().duration_since(*date) > MAX_AGE_OF_FACTS)?;
             format!("quorate knows no release or flaw of etcd after {date}")
         }
     };

@@ -12,7 +12,8 @@ use self::availability::Answers;
 use crate::plan::model::{MembershipOperation, Operation, StepId};
 use crate::spec::hooks::HookPoint;
 use crate::units::{
-    Bytes, Fix, Hinted, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, TypedFixes, Version, one_line,
+    Bytes, Fix, Hinted, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Timestamp, TypedFixes, Version,
+    one_line,
 };
 
 /// The format version of a journal line.
@@ -26,19 +27,17 @@ pub struct Line {
     /// The sequence number, from 1 and without gaps.
     pub seq: u64,
     /// The time in RFC 3339, UTC. Informational only: no decision depends on it.
-    pub at: String,
+    pub at: Timestamp,
     #[serde(flatten)]
     pub entry: Entry,
 }
 
 impl Line {
     /// Returns when the effect of an outcome began. Later writes may be missing from a backup, whose checks take long.
-    pub(crate) fn began_at(&self) -> String {
-        match (&self.entry, crate::units::Timestamp::parse(&self.at)) {
-            (Entry::Outcome { took_ms, .. }, Some(at)) => {
-                at.minus(std::time::Duration::from_millis(*took_ms)).to_string()
-            }
-            _ => self.at.clone(),
+    pub(crate) fn began_at(&self) -> Timestamp {
+        match &self.entry {
+            Entry::Outcome { took_ms, .. } => self.at - std::time::Duration::from_millis(*took_ms),
+            _ => self.at,
         }
     }
 }

@@ -175,8 +175,8 @@ impl Knowledge {
         self.supported_lines().filter_map(|line| line.released.as_deref()).max()
     }
 
-    pub(crate) fn newest_release_date(&self) -> Option<time::Date> {
-        time::Date::parse(self.date()?, time::macros::format_description!("[year]-[month]-[day]")).ok()
+    pub(crate) fn newest_release_date(&self) -> Option<jiff::civil::Date> {
+        self.date()?.parse().ok()
     }
 
     /// Whether the version saves each raft snapshot as a `.snap` file. Otherwise any such file is a leftover.

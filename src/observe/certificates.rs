@@ -1,27 +1,24 @@
 //! Reads the public parts of members' certificates.
 
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 
-use crate::facts::inventory::CertificateFacts;
+use crate::facts::inventory::{CertificateFacts, Validity};
 use crate::observe::probe_output::File;
-use crate::units::{Hasher, Sha256};
+use crate::units::{Hasher, Sha256, Timestamp};
 
 /// The maximum number of names that are kept for one certificate.
 const MAX_NAMES: usize = 200;
 
 /// Returns the facts of a certificate file. A read or parse failure is recorded in `problem`.
-pub fn facts(option: &str, path: &str, file: Option<&File>, now: OffsetDateTime) -> CertificateFacts {
+pub fn facts(option: &str, path: &str, file: Option<&File>, now: Timestamp) -> CertificateFacts {
     let mut facts = CertificateFacts {
         option: option.to_owned(),
         path: path.to_owned(),
         problem: None,
         sha256: None,
         subject: String::new(),
-        not_before: String::new(),
-        not_after: String::new(),
+        validity: None,
         valid_now: false,
         dns_names: Vec::new(),
         ip_addresses: Vec::new(),
@@ -62,18 +59,15 @@ pub fn add_key_facts(facts: &mut CertificateFacts, path: &str, certificate: Opti
 }
 
 /// Returns the facts of a CA bundle. One valid certificate is enough, so expired ones next to it do no harm.
-pub fn authorities(option: &str, path: &str, file: Option<&File>, now: OffsetDateTime) -> CertificateFacts {
+pub fn authorities(option: &str, path: &str, file: Option<&File>, now: Timestamp) -> CertificateFacts {
     let mut first = facts(option, path, file, now);
     if first.problem.is_none()
         && !first.valid_now
         && let Some(file) = file
     {
         let mut others = x509_parser::pem::Pem::iter_from_buffer(&file.content).take(MAX_NAMES).flatten();
-        first.valid_now = others.any(|pem| {
-            let validity = pem.parse_x509().ok().map(|certificate| certificate.validity().clone());
-            validity
-                .is_some_and(|period| period.not_before.to_datetime() <= now && now <= period.not_after.to_datetime())
-        });
+        first.valid_now =
+            others.any(|pem| pem.parse_x509().is_ok_and(|certificate| validity_of(&certificate).includes(now)));
     }
     first
 }
@@ -100,19 +94,15 @@ fn digest(files: [&File; 2]) -> Sha256 {
 }
 
 /// Reads the first certificate in the file, which is the member's own. The others are its chain.
-fn fill(facts: &mut CertificateFacts, content: &[u8], now: OffsetDateTime) -> Result<(), String> {
+fn fill(facts: &mut CertificateFacts, content: &[u8], now: Timestamp) -> Result<(), String> {
     let (_, pem) =
         x509_parser::pem::parse_x509_pem(content).map_err(|_| "it contains no PEM certificate".to_owned())?;
     let (_, certificate) =
         X509Certificate::from_der(&pem.contents).map_err(|_| "it contains no X.509 certificate".to_owned())?;
-    let validity = certificate.validity();
-    let timestamp = |time: OffsetDateTime| time.format(&Rfc3339).unwrap_or_default();
-    let from = validity.not_before.to_datetime();
-    let until = validity.not_after.to_datetime();
+    let validity = validity_of(&certificate);
     facts.subject = certificate.subject().to_string();
-    facts.not_before = timestamp(from);
-    facts.not_after = timestamp(until);
-    facts.valid_now = from <= now && now <= until;
+    facts.validity = Some(validity);
+    facts.valid_now = validity.includes(now);
     let usage = certificate.extended_key_usage().ok().flatten().map(|usage| usage.value);
     facts.server_only = usage.is_some_and(|usage| usage.server_auth && !usage.client_auth && !usage.any);
     let names = certificate
@@ -126,6 +116,14 @@ fn fill(facts: &mut CertificateFacts, content: &[u8], now: OffsetDateTime) -> Re
         }
     }
     Ok(())
+}
+
+fn validity_of(certificate: &X509Certificate<'_>) -> Validity {
+    let validity = certificate.validity();
+    Validity {
+        not_before: Timestamp::from_unix_seconds(validity.not_before.timestamp()),
+        not_after: Timestamp::from_unix_seconds(validity.not_after.timestamp()),
+    }
 }
 
 fn address(bytes: &[u8]) -> Option<String> {
@@ -143,7 +141,7 @@ mod tests {
 
     fn facts_from(content: &[u8]) -> CertificateFacts {
         let file = File { content: content.to_vec(), ..File::default() };
-        facts("cert-file", "/c", Some(&file), OffsetDateTime::UNIX_EPOCH)
+        facts("cert-file", "/c", Some(&file), Timestamp::EPOCH)
     }
 
     #[test]
@@ -152,7 +150,7 @@ mod tests {
         let not_der = b"-----BEGIN CERTIFICATE-----\nQUJD\n-----END CERTIFICATE-----\n";
         assert_eq!(facts_from(not_der).problem.as_deref(), Some("it contains no X.509 certificate"));
         let unreadable = File { unreadable: true, ..File::default() };
-        let facts = facts("cert-file", "/c", Some(&unreadable), OffsetDateTime::UNIX_EPOCH);
+        let facts = facts("cert-file", "/c", Some(&unreadable), Timestamp::EPOCH);
         assert!(facts.problem.unwrap().contains("cannot read"));
     }
 
@@ -164,7 +162,7 @@ mod tests {
             owner: "root".to_owned(),
             ..File::default()
         };
-        let facts = facts("cert-file", "/c", Some(&denied), OffsetDateTime::UNIX_EPOCH);
+        let facts = facts("cert-file", "/c", Some(&denied), Timestamp::EPOCH);
         let problem = facts.problem.unwrap();
         assert!(problem.contains("account etcd") && problem.contains("owner root, mode 600"), "{problem}");
     }

@@ -3,8 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use time::OffsetDateTime;
-
 use crate::erased::CollectMap as _;
 use crate::facts::identity::HostMarker;
 use crate::facts::inventory::{
@@ -23,10 +21,12 @@ use crate::observe::runtimes::{observer, text_file};
 use crate::observe::snap_file::RaftSnapshotFile;
 use crate::observe::{certificates, exit, silent, wal};
 use crate::pki::Certificate;
-use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Sha256, Version, absolute, host_text};
+use crate::units::{
+    Bytes, ClusterId, MemberId, MemberName, RaftIndex, Sha256, Timestamp, Version, absolute, host_text,
+};
 
 /// Builds the facts of one host.
-pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, now: OffsetDateTime) -> HostFacts {
+pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, now: Timestamp) -> HostFacts {
     let mut notes = setup.notes.clone();
     let mut facts = match member_facts(output, setup, declared, now) {
         Some(Ok(facts)) => Some(facts),
@@ -216,7 +216,7 @@ fn member_facts(
     output: &ProbeOutput,
     setup: &Setup,
     declared: &Declared<'_>,
-    now: OffsetDateTime,
+    now: Timestamp,
 ) -> Option<Result<MemberFacts, String>> {
     let knowledge = declared.knowledge;
     let sources = setup.sources.as_ref()?;
@@ -306,7 +306,7 @@ fn find_wal_copies(data: &mut DataDirFacts, wal: &str, output: &ProbeOutput) {
     }
 }
 
-fn generated_certificates(output: &ProbeOutput, facts: &MemberFacts, now: OffsetDateTime) -> Vec<CertificateFacts> {
+fn generated_certificates(output: &ProbeOutput, facts: &MemberFacts, now: Timestamp) -> Vec<CertificateFacts> {
     let mut generated = Vec::new();
     for (option, side) in [("auto-tls", "client"), ("peer-auto-tls", "peer")] {
         let path = format!("{}/fixtures/{side}/cert.pem", facts.data_dir.path);
@@ -318,12 +318,7 @@ fn generated_certificates(output: &ProbeOutput, facts: &MemberFacts, now: Offset
     generated
 }
 
-fn certificates_of(
-    output: &ProbeOutput,
-    setup: &Setup,
-    resolved: &Resolved,
-    now: OffsetDateTime,
-) -> Vec<CertificateFacts> {
+fn certificates_of(output: &ProbeOutput, setup: &Setup, resolved: &Resolved, now: Timestamp) -> Vec<CertificateFacts> {
     let own = CERTIFICATES.into_iter().filter_map(|pair| certificate(output, setup, resolved, pair, now));
     own.chain(AUTHORITIES.into_iter().filter_map(|option| authorities(output, setup, resolved, option, now))).collect()
 }
@@ -333,7 +328,7 @@ fn certificate(
     setup: &Setup,
     resolved: &Resolved,
     (option, key): (&str, &str),
-    now: OffsetDateTime,
+    now: Timestamp,
 ) -> Option<CertificateFacts> {
     let path = setup.host_path(resolved.value(option)?);
     let file = output.file("cert", &path);
@@ -349,7 +344,7 @@ fn authorities(
     setup: &Setup,
     resolved: &Resolved,
     option: &str,
-    now: OffsetDateTime,
+    now: Timestamp,
 ) -> Option<CertificateFacts> {
     let path = setup.host_path(resolved.value(option)?);
     Some(certificates::authorities(option, &path, output.file("cert", &path), now))
@@ -441,7 +436,7 @@ struct PointMarker {
     member: MemberName,
     run: String,
     version: Version,
-    taken_at: String,
+    taken_at: Timestamp,
     raft_index: Option<RaftIndex>,
     cluster_id: Option<ClusterId>,
     member_id: Option<MemberId>,
@@ -465,7 +460,7 @@ fn rollback_point(point: &Point) -> Option<RollbackPointFacts> {
         member: note.member,
         run: host_text::identifier(&note.run),
         version: note.version,
-        taken_at: host_text::identifier(&note.taken_at),
+        taken_at: note.taken_at,
         raft_index: note.raft_index,
         cluster_id: note.cluster_id,
         member_id: note.member_id,

@@ -3,19 +3,19 @@
 //! the system can set the last. Entries expire after a day.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use time::{Duration, OffsetDateTime};
 
 use crate::erased::CollectMap as _;
 use crate::observe::probe_output::ProbeOutput;
-use crate::units::{MemberName, Sha256};
+use crate::units::{MemberName, Sha256, Timestamp};
 
 /// How long a cached digest is valid.
-const TTL: Duration = Duration::days(1);
+const TTL: Duration = Duration::from_hours(24);
 
 /// How far the clock that timestamped an entry may be ahead of this one.
-const MAX_CLOCK_SKEW: Duration = Duration::minutes(5);
+const MAX_CLOCK_SKEW: Duration = Duration::from_mins(5);
 
 /// The maximum number of cached files per host, because they are passed to the probe as arguments.
 const MAX_FILES: usize = 48;
@@ -38,14 +38,12 @@ struct CachedFile {
     /// The first line of `--version`, if it was requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     version: Option<String>,
-    #[serde(with = "time::serde::rfc3339")]
-    read_at: OffsetDateTime,
+    read_at: Timestamp,
 }
 
 impl CachedFile {
-    fn is_fresh(&self, now: OffsetDateTime) -> bool {
-        let age = now - self.read_at;
-        age < TTL && age > -MAX_CLOCK_SKEW
+    fn is_fresh(&self, now: Timestamp) -> bool {
+        now.since(self.read_at) < TTL && self.read_at.since(now) < MAX_CLOCK_SKEW
     }
 }
 
@@ -59,12 +57,12 @@ impl FileCache {
         serde_json::to_vec(&Self { form: FORMAT, members: self.members.clone() }).unwrap_or_default()
     }
 
-    fn fresh_entries(&self, member: &MemberName, now: OffsetDateTime) -> impl Iterator<Item = (&String, &CachedFile)> {
+    fn fresh_entries(&self, member: &MemberName, now: Timestamp) -> impl Iterator<Item = (&String, &CachedFile)> {
         self.members.get(member).into_iter().flatten().filter(move |(_, file)| file.is_fresh(now))
     }
 
     /// Returns the probe arguments that list the files that need not be read again.
-    pub(super) fn arguments(&self, member: &MemberName, now: OffsetDateTime) -> Vec<String> {
+    pub(super) fn arguments(&self, member: &MemberName, now: Timestamp) -> Vec<String> {
         let arguments_for = |(fingerprint, file): (&String, &CachedFile)| {
             let version = file.version.is_some().then(|| format!("version-of={fingerprint}"));
             std::iter::once(format!("digest-of={fingerprint}")).chain(version).collect::<Vec<_>>()
@@ -73,7 +71,7 @@ impl FileCache {
     }
 
     /// Fills in the values that the probe skipped because they are cached.
-    pub(super) fn complete(&self, member: &MemberName, now: OffsetDateTime, output: &mut ProbeOutput) {
+    pub(super) fn complete(&self, member: &MemberName, now: Timestamp, output: &mut ProbeOutput) {
         let known: BTreeMap<&String, &CachedFile> = self.fresh_entries(member, now).collect_map();
         for (inode, fingerprint) in &output.prints {
             let Some(file) = known.get(fingerprint) else { continue };
@@ -93,7 +91,7 @@ impl FileCache {
 
     /// Caches the files in a probe output that `before` has completed. Files that the output does not mention are
     /// dropped.
-    pub(super) fn record(&mut self, member: &MemberName, now: OffsetDateTime, output: &ProbeOutput, before: &Self) {
+    pub(super) fn record(&mut self, member: &MemberName, now: Timestamp, output: &ProbeOutput, before: &Self) {
         let known: BTreeMap<&String, &CachedFile> = before.fresh_entries(member, now).collect_map();
         let files = output.prints.iter().filter_map(|(inode, fingerprint)| {
             let sha256 = *output.digests.get(inode)?;
@@ -109,11 +107,10 @@ impl FileCache {
 
 #[cfg(test)]
 mod tests {
-    use time::macros::datetime;
 
     use super::*;
 
-    const NOW: OffsetDateTime = datetime!(2026-03-01 12:00 UTC);
+    const NOW: Timestamp = Timestamp::from_utc(jiff::civil::datetime(2026, 3, 1, 12, 0, 0, 0));
     const PRINT: &str = "65024:77:16000000:2026-02-01 10:00:00.123456789 +0000:2026-02-01 10:00:01.000000001 +0000";
 
     fn output(version: Option<&str>) -> ProbeOutput {
@@ -135,7 +132,7 @@ mod tests {
         let member = "m1".parse().unwrap();
         let cache = FileCache::read(&cache_with(Some("etcd Version: 3.1.20")).text());
         let arguments = [format!("digest-of={PRINT}"), format!("version-of={PRINT}")];
-        let later = NOW + Duration::hours(23);
+        let later = NOW + Duration::from_hours(23);
         assert_eq!(cache.arguments(&member, later), arguments);
         let mut output = ProbeOutput::default();
         output.prints.insert("65024:77".into(), PRINT.into());
@@ -146,7 +143,7 @@ mod tests {
         let mut again = FileCache::default();
         again.record(&member, later, &output, &cache);
         assert_eq!(again.members, cache.members);
-        for late in [NOW + Duration::hours(25), NOW - Duration::hours(1)] {
+        for late in [NOW + Duration::from_hours(25), NOW - Duration::from_hours(1)] {
             assert_eq!(cache.arguments(&member, late), Vec::<String>::new());
             let mut output = ProbeOutput { prints: output.prints.clone(), ..ProbeOutput::default() };
             cache.complete(&member, late, &mut output);

@@ -2,9 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use time::OffsetDateTime;
-use time::macros::datetime;
-
 use super::inventory::{HostFacts, OptionFact};
 use super::member::{self, Declared};
 use super::probe_output::{File, ProbeOutput};
@@ -16,9 +13,9 @@ use crate::formats::{config_file, systemd};
 use crate::fuzzing::assert_no_control_chars;
 use crate::knowledge::Knowledge;
 use crate::spec::model::{ClientAccess, Member, Runtime};
-use crate::units::{Version, is_secret};
+use crate::units::{Timestamp, Version, is_secret};
 
-const NOW: OffsetDateTime = datetime!(2026-11-21 12:00 UTC);
+const NOW: Timestamp = Timestamp::from_utc(jiff::civil::datetime(2026, 11, 21, 12, 0, 0, 0));
 pub const NONCE: &str = "n";
 
 /// Parses a probe's output, and then merges the same output again as if it came from a second probe.
@@ -114,7 +111,7 @@ pub fn command_line(args: &[String], environment: &[(String, String)]) {
 pub fn certificate(content: &[u8]) {
     let file = File { content: content.to_vec(), ..File::default() };
     let mut facts = certificates::facts("cert-file", "/c", Some(&file), NOW);
-    assert!(facts.problem.is_some() || !facts.not_after.is_empty(), "{facts:?}");
+    assert!(facts.problem.is_some() || facts.validity.is_some(), "{facts:?}");
     assert!(facts.dns_names.len() + facts.ip_addresses.len() <= 400);
     certificates::add_key_facts(&mut facts, "/k", Some(&file), Some(&File::default()));
     let _ = certificates::authorities("trusted-ca-file", "/c", Some(&file), NOW);

@@ -3,9 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
-
 use crate::erased::Order as _;
 use crate::etcd::{Client, Endpoint};
 use crate::facts::inventory::{
@@ -25,7 +22,7 @@ use crate::observe::probe_output::{File, ProbeOutput};
 use crate::observe::{certificates, container, external, facts, silent};
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, Connection, Member, Pem, Toggle};
-use crate::units::{MemberName, Problem, Version};
+use crate::units::{MemberName, Problem, Timestamp, Version};
 
 /// How often a member that is being stopped is checked again, once a second.
 const MAX_STOP_CHECKS: u32 = 15;
@@ -35,7 +32,7 @@ const MAX_STOP_CHECKS: u32 = 15;
 pub struct ObserveOptions<'a> {
     pub knowledge: &'a Knowledge,
     /// The time of the observation, for display and for checking the validity of certificates.
-    pub now: OffsetDateTime,
+    pub now: Timestamp,
     /// A token, new for each observation, that separates the probe's output from anything else that a login prints.
     pub nonce: String,
     /// File digests and versions from earlier observations.
@@ -122,7 +119,7 @@ pub async fn combine_observations(
             identity: None,
             auth: None,
             cluster: cluster.name.clone(),
-            taken_at: options.now.format(&Rfc3339).unwrap_or_default(),
+            taken_at: options.now,
             members: Vec::with_capacity(observations.len()),
         },
         clients: BTreeMap::new(),
@@ -358,7 +355,7 @@ fn trust_declared_cas(mut endpoint: Endpoint, cluster: &Cluster) -> Endpoint {
 }
 
 /// Returns the facts of the client certificate that the spec names. No member's options refer to it.
-fn client_certificate(cluster: &Cluster, output: &ProbeOutput, now: OffsetDateTime) -> Option<CertificateFacts> {
+fn client_certificate(cluster: &Cluster, output: &ProbeOutput, now: Timestamp) -> Option<CertificateFacts> {
     const OPTION: &str = "`cert` of the client block";
     match cluster.client.cert.as_ref()? {
         Pem::OnHost(path) => Some(certificates::facts(OPTION, path, output.file("secret", path), now)),

@@ -1,13 +1,11 @@
 //! Builds a member's profile from its facts and the records of `probe/profile.sh`.
 
-use time::OffsetDateTime;
-
 use super::member::Setup;
 use super::probe_output::ProbeOutput;
 use crate::facts::inventory::{CertificateFacts, MemberFacts, Vitals};
 use crate::facts::profile::{DATA_DIR, DATABASE, Facet, Profile, WAL_DIR};
 use crate::units::host_text::identifier;
-use crate::units::{is_secret, without_secrets};
+use crate::units::{Timestamp, is_secret, without_secrets};
 
 pub(super) fn of(output: &ProbeOutput, setup: &Setup, facts: &MemberFacts, vitals: &Vitals) -> Profile {
     let mut profile = Profile::default();
@@ -58,8 +56,8 @@ fn add_assignment(profile: &mut Profile, facet: Facet, assignment: &str) {
 
 /// The kernel derives the time from its clock, so the seconds vary.
 fn add_boot_time(profile: &mut Profile, seconds: &str) {
-    if let Some(time) = seconds.parse().ok().and_then(|seconds| OffsetDateTime::from_unix_timestamp(seconds).ok()) {
-        profile.set(Facet::Boot, "time", format!("{} {:02}:{:02} UTC", time.date(), time.hour(), time.minute()));
+    if let Ok(time) = seconds.parse().map(Timestamp::from_unix_seconds) {
+        profile.set(Facet::Boot, "time", time.utc().strftime("%F %H:%M UTC").to_string());
     }
 }
 
@@ -95,8 +93,10 @@ fn add_options(profile: &mut Profile, facts: &MemberFacts) {
 fn add_certificates(profile: &mut Profile, facts: &MemberFacts, vitals: &Vitals) {
     let describe = |certificate: &CertificateFacts| match certificate.sha256 {
         _ if certificate.problem.is_some() => "unusable".to_owned(),
-        _ if !certificate.valid_now => {
-            format!("valid only from {} to {}", certificate.not_before, certificate.not_after)
+        _ if !certificate.valid_now
+            && let Some(validity) = certificate.validity =>
+        {
+            format!("valid only from {} to {}", validity.not_before, validity.not_after)
         }
         Some(sha256) if certificate.option.ends_with("ca-file") => format!("sha256 {}", sha256.short()),
         _ if certificate.server_only => "valid for servers only".to_owned(),

@@ -8,13 +8,12 @@ use rcgen::{
 };
 use rustls_pki_types::PrivateKeyDer;
 use rustls_pki_types::pem::PemObject as _;
-use time::OffsetDateTime;
 use x509_parser::extensions::ParsedExtension;
 
 use super::certificate::pem_block;
 use super::request::{KeyType, SigningRequest, named, renewal_params};
 use super::{Certificate, PkiError, der, to_pem};
-use crate::units::Sha256;
+use crate::units::{Sha256, Timestamp};
 
 /// Certificates are valid from this long ago, for hosts whose clocks are behind.
 const BACKDATE: Duration = Duration::from_secs(3600);
@@ -83,7 +82,7 @@ impl Authority {
         (ca_cert, ca_key): (&str, &str),
         trust: &[String],
         validity: Duration,
-        now: OffsetDateTime,
+        now: Timestamp,
     ) -> Result<Self, PkiError> {
         let authority = Self::with_command(ca_cert, Vec::new(), trust, validity, now)?;
         let key = parse_key(ca_key).ok_or(PkiError::BadKey)?;
@@ -98,7 +97,7 @@ impl Authority {
         command: Vec<String>,
         trust: &[String],
         validity: Duration,
-        now: OffsetDateTime,
+        now: Timestamp,
     ) -> Result<Self, PkiError> {
         let given = Certificate::all_in(ca_cert);
         let certificate = given.first().cloned().ok_or(PkiError::NoCertificate("ca_cert"))?;
@@ -136,7 +135,7 @@ impl Authority {
     /// Returns how long before its expiry a certificate is renewed. A CA that keeps its key may grant less than `validity`, and
     /// then even a new certificate could be within `renew_before`.
     pub fn renewal_margin(&self, certificate: &Certificate, renew_before: Duration) -> Duration {
-        let lifetime = (certificate.not_after - certificate.not_before).unsigned_abs();
+        let lifetime = certificate.not_after.since(certificate.not_before);
         let is_shortened = self.sign_command().is_some() && lifetime + BACKDATE < self.validity;
         if is_shortened { renew_before.min(lifetime / 3) } else { renew_before }
     }
@@ -174,12 +173,12 @@ impl Authority {
         (common_name, like): (&str, Option<&Certificate>),
         usage: Usage,
         hosts: &[String],
-        now: OffsetDateTime,
+        now: Timestamp,
     ) -> Result<KeyAndCertificate, PkiError> {
         self.sign_request(&SigningRequest::new(common_name, like, usage, hosts, self.key_type)?, now)
     }
 
-    pub fn sign_request(&self, request: &SigningRequest, now: OffsetDateTime) -> Result<KeyAndCertificate, PkiError> {
+    pub fn sign_request(&self, request: &SigningRequest, now: Timestamp) -> Result<KeyAndCertificate, PkiError> {
         let subject = request.subject_der.as_deref().map(|subject| (SUBJECT, subject));
         let certificate =
             self.sign(dated(request.params.clone(), now, self.expiry(now))?, &request.key, subject.as_slice())?;
@@ -188,7 +187,7 @@ impl Authority {
 
     /// Issues a certificate with the public key, subject, names and usages of `old`, and any missing `hosts`. Keeping
     /// the key means that only one file changes, so etcd can never read a pair that does not match.
-    pub fn renew(&self, old: &Certificate, hosts: &[String], now: OffsetDateTime) -> Result<String, PkiError> {
+    pub fn renew(&self, old: &Certificate, hosts: &[String], now: Timestamp) -> Result<String, PkiError> {
         let params = dated(renewal_params(old, hosts)?, now, self.expiry(now))?;
         self.sign(
             params,
@@ -198,7 +197,7 @@ impl Authority {
     }
 
     /// No certificate outlives its CA.
-    fn expiry(&self, now: OffsetDateTime) -> OffsetDateTime {
+    fn expiry(&self, now: Timestamp) -> Timestamp {
         (now + self.validity).min(self.certificate.not_after)
     }
 
@@ -253,7 +252,12 @@ pub(super) fn is_key_of(key: &KeyPair, certificate: &Certificate) -> bool {
     key.public_key_raw() == &*certificate.parsed().public_key().subject_public_key.data
 }
 
-fn check_ca(ca: &Certificate, now: OffsetDateTime) -> Result<(), PkiError> {
+fn for_rcgen(time: Timestamp) -> time::OffsetDateTime {
+    // Both types end with the year 9999.
+    time::OffsetDateTime::from_unix_timestamp(time.unix_seconds()).expect("the time is in range")
+}
+
+fn check_ca(ca: &Certificate, now: Timestamp) -> Result<(), PkiError> {
     let parsed = ca.parsed();
     let subject = ca.subject.clone();
     let may_sign = parsed.key_usage().ok().flatten().is_none_or(|usage| usage.value.key_cert_sign());
@@ -267,16 +271,12 @@ fn check_ca(ca: &Certificate, now: OffsetDateTime) -> Result<(), PkiError> {
 }
 
 /// Adds a serial number and the period of validity.
-fn dated(
-    mut params: CertificateParams,
-    now: OffsetDateTime,
-    not_after: OffsetDateTime,
-) -> Result<CertificateParams, PkiError> {
+fn dated(mut params: CertificateParams, now: Timestamp, not_after: Timestamp) -> Result<CertificateParams, PkiError> {
     let mut serial = [0; 16];
     getrandom::fill(&mut serial).map_err(PkiError::Random)?;
     params.serial_number = Some(SerialNumber::from_slice(&serial));
-    params.not_before = now - BACKDATE;
-    params.not_after = not_after;
+    params.not_before = for_rcgen(now - BACKDATE);
+    params.not_after = for_rcgen(not_after);
     Ok(params)
 }
 
@@ -308,7 +308,7 @@ pub(crate) fn for_local_user(user: &str) -> Result<LocalUser, PkiError> {
 }
 
 /// Creates a self-signed CA with an ECDSA P-256 key.
-pub(crate) fn new_ca(name: &str, validity: Duration, now: OffsetDateTime) -> Result<KeyAndCertificate, PkiError> {
+pub(crate) fn new_ca(name: &str, validity: Duration, now: Timestamp) -> Result<KeyAndCertificate, PkiError> {
     let key = KeyPair::generate()?;
     let mut params = dated(named(name), now, now + validity)?;
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));

@@ -5,11 +5,10 @@ use std::net::IpAddr;
 use base64::Engine as _;
 use rustls_pki_types::CertificateDer;
 use rustls_pki_types::pem::PemObject as _;
-use time::OffsetDateTime;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer as _, X509Certificate};
 
-use crate::units::Sha256;
+use crate::units::{Sha256, Timestamp};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Certificate {
@@ -17,8 +16,8 @@ pub(crate) struct Certificate {
     pub subject: String,
     /// The encoded subject, as a TLS server lists the CAs that it accepts.
     pub subject_der: Vec<u8>,
-    pub not_before: OffsetDateTime,
-    pub not_after: OffsetDateTime,
+    pub not_before: Timestamp,
+    pub not_after: Timestamp,
 }
 
 impl Certificate {
@@ -28,8 +27,8 @@ impl Certificate {
             der: der.to_vec(),
             subject: parsed.subject().to_string(),
             subject_der: parsed.subject().as_raw().to_vec(),
-            not_before: parsed.validity().not_before.to_datetime(),
-            not_after: parsed.validity().not_after.to_datetime(),
+            not_before: Timestamp::from_unix_seconds(parsed.validity().not_before.timestamp()),
+            not_after: Timestamp::from_unix_seconds(parsed.validity().not_after.timestamp()),
         })
     }
 
@@ -53,7 +52,7 @@ impl Certificate {
         format!("{}, sha256 {}", self.subject, Sha256::of(&self.der).short())
     }
 
-    pub fn is_valid_at(&self, now: OffsetDateTime) -> bool {
+    pub fn is_valid_at(&self, now: Timestamp) -> bool {
         self.not_before <= now && now <= self.not_after
     }
 

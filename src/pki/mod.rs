@@ -19,7 +19,7 @@ pub(crate) enum PkiError {
     #[error("ca_cert ({0}) is not a CA certificate: it lacks CA:TRUE, or may not sign certificates")]
     NotCa(String),
     #[error("ca_cert ({subject}) is only valid from {from} to {until}")]
-    NotValid { subject: String, from: time::Date, until: time::Date },
+    NotValid { subject: String, from: jiff::civil::Date, until: jiff::civil::Date },
     #[error("ca_key is not an unencrypted ECDSA key, or RSA key of at least 2048 bits, in PKCS#1, SEC1 or PKCS#8")]
     BadKey,
     #[error("ca_key is not the key of ca_cert ({0})")]

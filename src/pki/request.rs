@@ -1,27 +1,28 @@
 //! What a certificate must say, as a request to a CA, and the checks of a CA's answer.
 
 use std::net::IpAddr;
+use std::time::Duration;
 
 use rcgen::{
     CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, KeyPair, KeyUsagePurpose, SanType,
     SigningKey as _,
 };
 use serde::{Deserialize, Serialize};
-use time::{Duration, OffsetDateTime};
 use x509_parser::extensions::GeneralName;
 use x509_parser::public_key::PublicKey;
 
 use super::authority::{is_key_of, parse_key};
 use super::certificate::{ip_address, pem_block};
 use super::{Authority, Certificate, KeyAndCertificate, PkiError, Usage, der, to_pem};
+use crate::units::Timestamp;
 
 /// The position in a CertificationRequestInfo (RFC 2986, section 4.1).
 const SUBJECT: usize = 1;
 
 /// A certificate must outlast the run that installs it.
-const MIN_LIFETIME: Duration = Duration::hours(1);
+const MIN_LIFETIME: Duration = Duration::from_hours(1);
 /// How far the CA's clock may be ahead.
-const CLOCK_SKEW: Duration = Duration::seconds(2);
+const CLOCK_SKEW: Duration = Duration::from_secs(2);
 
 /// The algorithm of new keys.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,7 +60,7 @@ pub(crate) enum Unfit {
     #[error("lacks the usage clientAuth, with which a member connects to its peers")]
     NotForClients,
     #[error("must be valid now and for another hour, but is from {from} to {until}")]
-    Lifetime { from: OffsetDateTime, until: OffsetDateTime },
+    Lifetime { from: Timestamp, until: Timestamp },
 }
 
 pub(crate) struct SigningRequest {
@@ -145,12 +146,7 @@ impl SigningRequest {
     }
 
     /// Checks the chain that a CA has returned. A CA may leave out parts of a request without an error.
-    pub fn accept(
-        &self,
-        answer: &str,
-        authority: &Authority,
-        now: OffsetDateTime,
-    ) -> Result<KeyAndCertificate, PkiError> {
+    pub fn accept(&self, answer: &str, authority: &Authority, now: Timestamp) -> Result<KeyAndCertificate, PkiError> {
         let chain = Certificate::all_in(answer);
         if chain.is_empty() {
             return Err(PkiError::NoCertificate("the output of sign_command"));
@@ -163,7 +159,7 @@ impl SigningRequest {
         })
     }
 
-    fn check(&self, issued: &Certificate, ca: &Certificate, now: OffsetDateTime) -> Result<(), Unfit> {
+    fn check(&self, issued: &Certificate, ca: &Certificate, now: Timestamp) -> Result<(), Unfit> {
         let parsed = issued.parsed();
         if !issued.is_signed_by(ca) {
             return Err(Unfit::OtherIssuer(parsed.issuer().to_string()));

@@ -1,14 +1,12 @@
 use std::time::Duration;
 
-use time::OffsetDateTime;
-use time::macros::datetime;
-
 use super::*;
+use crate::units::Timestamp;
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
-const NOW: OffsetDateTime = datetime!(2030-01-01 0:00 UTC);
+const NOW: Timestamp = Timestamp::from_utc(jiff::civil::datetime(2030, 1, 1, 0, 0, 0, 0));
 
-fn open(certificate: &str, key: &str, now: OffsetDateTime) -> Result<Authority, PkiError> {
+fn open(certificate: &str, key: &str, now: Timestamp) -> Result<Authority, PkiError> {
     Authority::new((certificate, key), &[], 10 * DAY, now)
 }
 

@@ -11,7 +11,7 @@ use crate::host::Host;
 use crate::runtime::response::run_script;
 use crate::runtime::{RuntimeError, Site, scripts};
 use crate::site::check_path;
-use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Version};
+use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Timestamp, Version};
 
 /// The timeout for flushing a large copy to a slow disk.
 pub const FLUSH_DEADLINE: Duration = Duration::from_secs(1800);
@@ -34,7 +34,7 @@ pub struct CopyRequest {
     /// The member's peer URLs, where its peers would look for it after a rollback.
     pub peer_urls: Vec<String>,
     /// The time in RFC 3339 format (UTC), for display.
-    pub taken_at: String,
+    pub taken_at: Timestamp,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

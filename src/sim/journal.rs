@@ -25,6 +25,7 @@ use crate::sim::render::number_of;
 use crate::sim::replacement_files::run_number;
 use crate::sim::truth::Truth;
 use crate::state::StateError;
+use crate::units::Timestamp;
 
 /// A run that journals more entries than this is going in circles.
 const MAX_ENTRIES: usize = 600;
@@ -38,7 +39,7 @@ impl JournalWriter for SimJournal<'_> {
     fn append(&mut self, entry: Entry) -> Result<Line, StateError> {
         self.0.with(|run| {
             let seq = run.journal.len() as u64 + 1;
-            let line = run.append(entry).map(|entry| Line { format: JOURNAL_FORMAT, seq, at: String::new(), entry });
+            let line = run.append(entry).map(|entry| Line { format: JOURNAL_FORMAT, seq, at: Timestamp::EPOCH, entry });
             line.ok_or_else(|| StateError::Journal {
                 path: PathBuf::new(),
                 line: seq,

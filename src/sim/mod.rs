@@ -112,6 +112,7 @@ pub struct Report {
     /// The timestamped events. Empty unless the trial requested them.
     pub history: Vec<String>,
     /// The rules of the last refusal, if the upgrade path itself was refused.
+    #[cfg_attr(not(feature = "sim"), expect(dead_code, reason = "only the `simulate` program reports it"))]
     pub refused: Vec<String>,
 }
 

@@ -7,7 +7,7 @@ use crate::plan::model::{Kind, Plan};
 use crate::session::{changes, outcome_after};
 use crate::sim::replacement_files::run_id;
 use crate::spec::model::Cluster;
-use crate::units::ClusterName;
+use crate::units::{ClusterName, Timestamp};
 
 /// Numbers all runs, and keeps the journals of upgrades if the trial needs them.
 #[derive(Debug, Default)]
@@ -44,7 +44,7 @@ impl PastRuns {
         }
         let Some((_, _, lines)) = self.writes_to.and_then(|place| self.runs.get_mut(place)) else { return };
         let seq = lines.len() as u64 + 1;
-        lines.push(Line { format: JOURNAL_FORMAT, seq, at: String::new(), entry: entry.clone() });
+        lines.push(Line { format: JOURNAL_FORMAT, seq, at: Timestamp::EPOCH, entry: entry.clone() });
     }
 
     pub fn membership_history(&self, cluster: &Cluster) -> History {

@@ -16,7 +16,7 @@ use crate::sim::scenario::DATA_SIZE;
 use crate::sim::settings::{CONFIG_FILE, bypasses_config_file};
 use crate::sim::world::{MemberNo, World};
 use crate::spec::model::{Cluster, Runtime};
-use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Sha256, Version};
+use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Sha256, Timestamp, Version};
 
 /// The first id for members that are added externally.
 const ADDED: u64 = 0xdead_0000;
@@ -210,7 +210,7 @@ impl Renderer {
             identity: None,
             auth: None,
             cluster: cluster.name.clone(),
-            taken_at: String::new(),
+            taken_at: Timestamp::EPOCH,
             members: declared.filter_map(|member| number_of(world, &member.name)).map(view).collect(),
         }
     }
@@ -353,7 +353,7 @@ fn point_facts(world: &World, member: &Member, point: &Point) -> RollbackPointFa
         member: member.name.clone(),
         run: run_id(point.run),
         version: world.releases[point.version].version.clone(),
-        taken_at: format!("{:012}", point.taken_at),
+        taken_at: Timestamp::from_unix_millis(point.taken_at),
         raft_index: point.raft_index,
         cluster_id: Some(cluster_id(point.data.cluster)),
         member_id: None,

@@ -8,6 +8,7 @@ use crate::plan::model::{Proof, RestoreSource, SavedV2, SavedV3};
 use crate::sim::backups::Saved;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::world::TICK;
+use crate::units::timestamp::time;
 use crate::units::{Bytes, Revision};
 
 const BACKUP: &str = "backup-1";
@@ -114,7 +115,7 @@ impl Sim {
             path: self.scenario.cluster.backup.dir.join(BACKUP),
             cluster: self.scenario.cluster.name.clone(),
             cluster_id: None,
-            taken_at: "2026-01-01T00:00:00Z".to_owned(),
+            taken_at: time("2026-01-01T00:00:00Z"),
             member: member.name.clone(),
             version: release.version.clone(),
             proof: Proof::Trial,

@@ -2,9 +2,8 @@
 
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
-use time::OffsetDateTime;
 
-use crate::units::Bytes;
+use crate::units::{Bytes, Timestamp};
 
 /// The `maintenance` block.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,8 +46,8 @@ pub(crate) struct Window {
 }
 
 impl Window {
-    pub fn is_open(&self, now: OffsetDateTime) -> bool {
-        let (Ok(zone), Ok(instant)) = (TimeZone::get(&self.zone), jiff::Timestamp::from_second(now.unix_timestamp()))
+    pub fn is_open(&self, now: Timestamp) -> bool {
+        let (Ok(zone), Ok(instant)) = (TimeZone::get(&self.zone), jiff::Timestamp::from_second(now.unix_seconds()))
         else {
             return false;
         };
@@ -63,9 +62,9 @@ impl Window {
     }
 
     /// Returns the first minute from `start` on at which it is open, if there is one within two weeks.
-    pub fn next_open(&self, start: OffsetDateTime) -> Option<OffsetDateTime> {
-        const MINUTES: i64 = 15 * 24 * 60;
-        (0..MINUTES).map(|minute| start + time::Duration::minutes(minute)).find(|time| self.is_open(*time))
+    pub fn next_open(&self, start: Timestamp) -> Option<Timestamp> {
+        const MINUTES: u64 = 15 * 24 * 60;
+        (0..MINUTES).map(|minute| start + std::time::Duration::from_mins(minute)).find(|time| self.is_open(*time))
     }
 }
 
@@ -75,8 +74,7 @@ pub(super) fn seconds_after_midnight(time: jiff::civil::Time) -> i32 {
 
 #[cfg(test)]
 mod tests {
-    use time::Duration;
-    use time::macros::datetime;
+    use crate::units::timestamp::time;
 
     use super::*;
 
@@ -88,31 +86,31 @@ mod tests {
     }
 
     /// Checks every minute of the three days before and after the opening.
-    fn assert_open_only(window: &Window, opens: OffsetDateTime, hours: i64) {
+    fn assert_open_only(window: &Window, opens: Timestamp, hours: i64) {
         for minute in -3 * 1440..3 * 1440 {
-            let now = opens + Duration::minutes(minute);
+            let now = Timestamp::from_unix_seconds(opens.unix_seconds() + minute * 60);
             assert_eq!(window.is_open(now), (0..hours * 60).contains(&minute), "{now}");
         }
     }
 
     #[test]
     fn a_window_past_midnight_belongs_to_the_day_on_which_it_opens() {
-        assert_open_only(&in_berlin(SUNDAY, 22, 2), datetime!(2026-01-11 21:00 UTC), 4);
-        assert_open_only(&in_berlin(SATURDAY, 22, 0), datetime!(2026-01-10 21:00 UTC), 2);
-        assert_open_only(&in_berlin(SATURDAY, 0, 0), datetime!(2026-01-09 23:00 UTC), 24);
+        assert_open_only(&in_berlin(SUNDAY, 22, 2), time("2026-01-11T21:00:00Z"), 4);
+        assert_open_only(&in_berlin(SATURDAY, 22, 0), time("2026-01-10T21:00:00Z"), 2);
+        assert_open_only(&in_berlin(SATURDAY, 0, 0), time("2026-01-09T23:00:00Z"), 24);
     }
 
     #[test]
     fn the_window_is_shorter_when_the_clocks_go_forward() {
-        assert_open_only(&in_berlin(SUNDAY, 1, 5), datetime!(2026-03-29 00:00 UTC), 3);
-        assert_open_only(&in_berlin(SUNDAY, 2, 4), datetime!(2026-03-29 01:00 UTC), 1);
-        assert_open_only(&in_berlin(SUNDAY, 2, 3), datetime!(2026-03-29 01:00 UTC), 0);
+        assert_open_only(&in_berlin(SUNDAY, 1, 5), time("2026-03-29T00:00:00Z"), 3);
+        assert_open_only(&in_berlin(SUNDAY, 2, 4), time("2026-03-29T01:00:00Z"), 1);
+        assert_open_only(&in_berlin(SUNDAY, 2, 3), time("2026-03-29T01:00:00Z"), 0);
     }
 
     #[test]
     fn the_window_is_longer_when_the_clocks_go_back() {
-        assert_open_only(&in_berlin(SUNDAY, 1, 5), datetime!(2026-10-24 23:00 UTC), 5);
-        assert_open_only(&in_berlin(SATURDAY, 23, 3), datetime!(2026-10-24 21:00 UTC), 5);
+        assert_open_only(&in_berlin(SUNDAY, 1, 5), time("2026-10-24T23:00:00Z"), 5);
+        assert_open_only(&in_berlin(SATURDAY, 23, 3), time("2026-10-24T21:00:00Z"), 5);
     }
 
     #[test]

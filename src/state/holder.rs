@@ -4,12 +4,9 @@ use std::fmt;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 use crate::erased::json;
-use crate::state::timestamp;
-use crate::units::Sha256;
+use crate::units::{Sha256, Timestamp};
 
 const FORMAT: u32 = 1;
 
@@ -32,7 +29,7 @@ pub struct Holder {
     /// The command, such as `apply` or `backup`.
     pub command: String,
     /// When the lock was taken, in RFC 3339, UTC.
-    pub since: String,
+    pub since: Timestamp,
     /// The run ID, if the command records a run.
     pub run: Option<String>,
 }
@@ -49,7 +46,7 @@ impl Holder {
             pid,
             started: start_of(pid).unwrap_or_default(),
             command: command.to_owned(),
-            since: timestamp(),
+            since: Timestamp::now(),
             run: run.map(str::to_owned),
         }
     }
@@ -96,9 +93,8 @@ impl Holder {
     }
 
     /// Returns how long the lock has been held. This compares the clocks of two machines.
-    pub fn held_for(&self, now: OffsetDateTime) -> Option<Duration> {
-        let since = OffsetDateTime::parse(&self.since, &Rfc3339).ok()?;
-        Duration::try_from(now - since).ok()
+    pub fn held_for(&self, now: Timestamp) -> Option<Duration> {
+        (self.since <= now).then(|| now.since(self.since))
     }
 }
 
@@ -153,6 +149,7 @@ fn this_machine() -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::units::timestamp::time;
 
     #[test]
     fn a_record_round_trips() {
@@ -189,10 +186,8 @@ mod tests {
 
     #[test]
     fn reports_how_long_the_lock_was_held() {
-        let holder =
-            Holder { since: "2026-11-21T12:00:00.000Z".to_owned(), ..Holder::this_process("a", "b", "c", None) };
-        let at = |text: &str| OffsetDateTime::parse(text, &Rfc3339).unwrap();
-        assert_eq!(holder.held_for(at("2026-11-21T12:03:00Z")), Some(Duration::from_secs(180)));
-        assert_eq!(holder.held_for(at("2026-11-21T11:00:00Z")), None);
+        let holder = Holder { since: time("2026-11-21T12:00:00.000Z"), ..Holder::this_process("a", "b", "c", None) };
+        assert_eq!(holder.held_for(time("2026-11-21T12:03:00Z")), Some(Duration::from_secs(180)));
+        assert_eq!(holder.held_for(time("2026-11-21T11:00:00Z")), None);
     }
 }

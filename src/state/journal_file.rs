@@ -11,7 +11,8 @@ use std::path::{Path, PathBuf};
 use crate::journal::{Entry, JOURNAL_FORMAT, Line};
 use crate::state::runs::ends_with_newline;
 use crate::state::shared::SharedJournal;
-use crate::state::{StateError, sync_dir, timestamp};
+use crate::state::{StateError, sync_dir};
+use crate::units::Timestamp;
 
 /// The maximum size of a journal that is read, far more than any run writes.
 pub(super) const MAX_BYTES: u64 = 256 * 1024 * 1024;
@@ -55,7 +56,7 @@ impl JournalFile {
 
     /// Appends an entry. If an effect or the end of the run follows from it, waits until the whole journal is on disk.
     pub fn append(&mut self, entry: Entry) -> Result<Line, StateError> {
-        let line = Line { format: JOURNAL_FORMAT, seq: self.seq + 1, at: timestamp(), entry };
+        let line = Line { format: JOURNAL_FORMAT, seq: self.seq + 1, at: Timestamp::now(), entry };
         let mut text = serde_json::to_vec(&line).map_err(|error| StateError::Journal {
             path: self.path.clone(),
             line: line.seq,

@@ -23,6 +23,7 @@ pub use journal_file::read_journal;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 use std::{fs, io};
 
 pub use holder::Holder;
@@ -30,9 +31,6 @@ pub use journal_file::JournalFile;
 pub use lock::{LockSeen, StateLock};
 pub(crate) use maintenance::MaintenanceRecord;
 pub use runs::{RunHead, StoredRun, ids_in};
-use time::format_description::BorrowedFormatItem;
-use time::macros::format_description;
-use time::{OffsetDateTime, PrimitiveDateTime};
 
 use self::local::LocalStore;
 use self::shared::{SharedJournal, SharedStore};
@@ -41,10 +39,9 @@ use crate::atomic_file::{self, WriteMode};
 use crate::plan::model::Plan;
 use crate::spec::model::{SharedState, ToolSettings};
 use crate::store::StoreError;
-use crate::units::{ClusterName, Fix, Hinted, fix, quorate};
+use crate::units::{ClusterName, Fix, Hinted, Timestamp, fix, quorate};
 
-/// The timestamp format of IDs and directory names.
-const ID_SECOND: &[BorrowedFormatItem<'_>] = format_description!("[year][month][day]T[hour][minute][second]Z");
+const ID_SECOND: &str = "%Y%m%dT%H%M%SZ";
 
 #[derive(Debug, thiserror::Error)]
 pub enum StateError {
@@ -324,9 +321,9 @@ impl State {
     /// Returns an ID that sorts after all stored runs, even if two runs start in the same millisecond or the clock went
     /// backward. The order matters because the latest run determines which backup a rollback uses.
     pub fn next_run_id(&self) -> Result<String, StateError> {
-        let now = OffsetDateTime::now_utc();
+        let now = Timestamp::now();
         let last = self.run_ids()?.iter().filter_map(|id| time_of_id(id)).max();
-        let after = last.and_then(|last| last.checked_add(time::Duration::milliseconds(1)));
+        let after = last.map(Timestamp::next_millisecond);
         Ok(id_of(after.map_or(now, |after| now.max(after))))
     }
 
@@ -363,39 +360,28 @@ fn baseline_key(cluster: &ClusterName) -> String {
 
 /// Returns an ID that sorts by creation time, to the millisecond.
 pub fn new_id() -> String {
-    id_of(OffsetDateTime::now_utc())
+    id_of(Timestamp::now())
 }
 
 /// Formats a readable timestamp, followed by eight hexadecimal digits: three for the millisecond and five random ones.
-fn id_of(now: OffsetDateTime) -> String {
-    let stamp = now.format(ID_SECOND).unwrap_or_else(|_| now.unix_timestamp().to_string());
+fn id_of(now: Timestamp) -> String {
+    let stamp = now.utc().strftime(ID_SECOND);
     let mut random = [0u8; 4];
     // Without system randomness, the process ID still distinguishes two IDs from the same millisecond.
     if getrandom::fill(&mut random).is_err() {
         random = std::process::id().to_be_bytes();
     }
     let random = u32::from_be_bytes(random) & 0xf_ffff;
-    format!("{stamp}-{:03x}{random:05x}", now.millisecond())
+    format!("{stamp}-{:03x}{random:05x}", now.utc().millisecond())
 }
 
 /// Parses the time of an ID from [`id_of`]. If the three digits are not milliseconds, the result is up to four seconds
 /// late.
-fn time_of_id(id: &str) -> Option<OffsetDateTime> {
+fn time_of_id(id: &str) -> Option<Timestamp> {
     let (stamp, digits) = id.split_once('-')?;
-    let second = PrimitiveDateTime::parse(stamp, ID_SECOND).ok()?.assume_utc();
-    let millisecond = i64::from_str_radix(digits.get(..3)?, 16).ok()?;
-    second.checked_add(time::Duration::milliseconds(millisecond))
-}
-
-/// Returns the current time in RFC 3339.
-pub fn timestamp() -> String {
-    stamp_of(OffsetDateTime::now_utc())
-}
-
-/// Formats a UTC time, always with three fractional digits so that columns stay aligned.
-pub fn stamp_of(now: OffsetDateTime) -> String {
-    now.format(format_description!("[year]-[month]-[day]T[hour]:[minute]:[second].[subsecond digits:3]Z"))
-        .unwrap_or_else(|_| now.unix_timestamp().to_string())
+    let second = Timestamp::from_utc(jiff::civil::DateTime::strptime(ID_SECOND, stamp).ok()?);
+    let millisecond = u64::from_str_radix(digits.get(..3)?, 16).ok()?;
+    Some(second + Duration::from_millis(millisecond))
 }
 
 pub(crate) fn make_private_dir(dir: &Path) -> Result<(), StateError> {
@@ -433,15 +419,14 @@ fn sync_dir(dir: &Path) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::units::timestamp::time;
 
     #[test]
     fn an_id_shows_its_second_and_sorts_by_millisecond() {
-        let at = |millisecond| {
-            id_of(time::macros::datetime!(2026-11-30 21:23:55 UTC) + time::Duration::milliseconds(millisecond))
-        };
+        let at = |millisecond| id_of(time("2026-11-30T21:23:55Z") + Duration::from_millis(millisecond));
         assert!(at(0).starts_with("20261130T212355Z-000"));
         assert!(at(9) < at(10) && at(99) < at(100) && at(999) < at(1000));
-        assert_eq!(time_of_id(&at(999)), Some(time::macros::datetime!(2026-11-30 21:23:55.999 UTC)));
+        assert_eq!(time_of_id(&at(999)), Some(time("2026-11-30T21:23:55.999Z")));
     }
 
     #[test]

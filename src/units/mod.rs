@@ -55,7 +55,6 @@ pub use rule::{Rule, RuleKind};
 pub use secrets::{HIDDEN, is_secret, without_secrets};
 pub use shell::{shell_word, shell_words};
 pub use sizes::{Age, Bytes, Span, SpanError};
-pub(crate) use timestamp::Timestamp;
-pub use timestamp::whole_second;
+pub use timestamp::Timestamp;
 pub use verification::Verification;
 pub use version::{Minor, Version, VersionError};

@@ -32,8 +32,6 @@ mod tests;
 
 #[cfg(any(test, feature = "fuzz"))]
 pub use crate::units::escape::is_hidden;
-#[cfg(test)]
-pub use crate::units::whole_second;
 pub use again::Again;
 pub(crate) use diagnostic::with_spec_warnings;
 pub use diagnostic::{diagnostics_json, diagnostics_text};

@@ -18,7 +18,7 @@ use crate::plan::preconditions::grounds::Grounds;
 use crate::session::BackupSummary;
 use crate::session::rehearse::Rehearsal;
 use crate::state::Holder;
-use crate::units::{ClusterName, MemberName, Minor, Revision, Sha256, Version};
+use crate::units::{ClusterName, MemberName, Minor, Revision, Sha256, Timestamp, Version};
 use crate::view::explain::Explained;
 use crate::view::fleet::{ClusterOutcome, FleetCommand, Row};
 use crate::view::json::JSON_FORMAT;
@@ -103,7 +103,7 @@ pub(crate) enum Output<'a> {
     DriftChange {
         cluster: &'a str,
         /// When the backup was taken, in RFC 3339.
-        at: String,
+        at: Timestamp,
         /// A one-line summary.
         text: String,
         sight: Reachability,
@@ -164,7 +164,7 @@ pub(crate) enum Output<'a> {
         #[serde(skip_serializing_if = "Option::is_none")]
         cluster: Option<&'a ClusterName>,
         /// When the backup was taken, in RFC 3339.
-        at: String,
+        at: Timestamp,
         /// The event's log line, or empty if it has none.
         message: String,
         event: &'a Event,
@@ -305,7 +305,7 @@ pub(crate) struct PointsOption<'a> {
     /// How many raft entries would be lost, if known.
     pub lost_raft_entries: Option<u64>,
     /// When the backup was taken, in RFC 3339.
-    pub taken_last: &'a str,
+    pub taken_last: Timestamp,
 }
 
 /// A rollback by restoring a backup.
@@ -315,7 +315,7 @@ pub(crate) struct RestoreOption<'a> {
     pub id: &'a str,
     pub dir: &'a str,
     /// When the backup was taken, in RFC 3339.
-    pub taken_at: &'a str,
+    pub taken_at: Timestamp,
     pub revision: Option<Revision>,
 }
 

@@ -167,8 +167,8 @@ fn run_facts(record: &RunRecord) -> Vec<[String; 2]> {
     [
         fact("run", &Some(record.id.clone())),
         fact("cluster", &record.cluster),
-        fact("started", &record.began),
-        fact("last entry", &record.last),
+        fact("started", &record.began.map(String::from)),
+        fact("last entry", &record.last.map(String::from)),
         fact("duration", &took),
         fact("user", &record.who),
         fact("controller", &record.controller),

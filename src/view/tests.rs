@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use console::measure_text_width;
 use insta::assert_snapshot;
-use time::OffsetDateTime;
 
 use crate::execute::event::{Event, MemberStrip};
 use crate::journal::Ending;
 use crate::plan::model::Plan;
-use crate::units::{Bytes, Revision};
+use crate::units::timestamp::time;
+use crate::units::{Bytes, Revision, Timestamp};
 use crate::view::testing::{fixtures, refused, runs};
 use crate::view::*;
 
@@ -199,7 +199,7 @@ fn backups_are_listed_with_what_was_checked() {
     let backup = |checks: &[&str]| BackupSummary {
         id: "20260102T150421Z".to_owned(),
         cluster: "prod".parse().unwrap(),
-        taken_at: "2026-01-02T15:04:21Z".to_owned(),
+        taken_at: time("2026-01-02T15:04:21Z"),
         member: crate::plan::testing::name("m2"),
         version: "3.1.20".parse().unwrap(),
         revision: Some(Revision(18_240)),
@@ -235,7 +235,7 @@ impl Shared {
 fn steady_clock() -> Clock {
     let seconds = Arc::new(AtomicU64::new(0));
     let current = Arc::clone(&seconds);
-    let start = OffsetDateTime::from_unix_timestamp(1_767_366_240).unwrap();
+    let start = Timestamp::from_unix_millis(1_767_366_240_000);
     Clock {
         now: Box::new(move || start + Duration::from_secs(current.load(Ordering::SeqCst))),
         elapsed: Box::new(move || Duration::from_secs(seconds.fetch_add(1, Ordering::SeqCst))),
@@ -486,7 +486,7 @@ fn kept_backup(id: &str, needed: Option<&str>) -> KeptBackup {
     let backup = BackupSummary {
         id: id.to_owned(),
         cluster: "prod".parse().unwrap(),
-        taken_at: "2026-01-02T15:04:21Z".to_owned(),
+        taken_at: time("2026-01-02T15:04:21Z"),
         member: crate::plan::testing::name("m2"),
         version: "3.1.20".parse().unwrap(),
         revision: Some(Revision(18_240)),
@@ -581,10 +581,10 @@ fn the_lock_holder_is_shown_escaped() {
         pid: 4711,
         started: 1,
         command: "apply".to_owned(),
-        since: "2026-01-02T15:04:05.000Z".to_owned(),
+        since: time("2026-01-02T15:04:05.000Z"),
         run: Some("20260102T150405Z-7f3a".to_owned()),
     };
-    let now = OffsetDateTime::parse("2026-01-02T15:07:05Z", &time::format_description::well_known::Rfc3339).unwrap();
+    let now = time("2026-01-02T15:07:05Z");
     let status = LockSeen::Left(holder.clone());
     assert_snapshot!(format!(
         "{}\n{}",

@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::facts::holds::{Hold, OutOfService, Reservation};
 use crate::plan::commands::unattended::{Agenda, Chore, Delay, DueChore, Expiring, Hindrance, MAX_REPLACEMENTS, Owed};
 use crate::session::maintain::MaintenanceCheck;
-use crate::units::{ClusterName, MemberName, Timestamp, quorate, whole_second};
+use crate::units::{ClusterName, MemberName, Timestamp, quorate};
 use crate::view::fleet::{ClusterOutcome, Row};
 use crate::view::output::Output;
 use crate::view::terminal::page::{Page, Style, Tone};
@@ -45,9 +45,8 @@ pub(crate) fn stop_prepared_text(
         Some(leader) => format!(" The leader is {leader}."),
         None => String::new(),
     };
-    let reserved = reservation.map(|reservation| {
-        format!(" No other member may stop until {}.", whole_second(&reservation.until.to_string()))
-    });
+    let reserved =
+        reservation.map(|reservation| format!(" No other member may stop until {}.", reservation.until.whole_second()));
     line(Tone::Good, &format!("{member} can stop now.{leadership}{}", reserved.unwrap_or_default()), style)
 }
 

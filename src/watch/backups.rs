@@ -60,7 +60,7 @@ impl Board {
 
     /// Adds a cluster with its newest stored backup, so that a restart of the service keeps the schedule.
     pub fn add(&self, cluster: &ClusterName, newest: Option<&BackupSummary>) {
-        let newest = newest.and_then(|backup| Some((Timestamp::parse(&backup.taken_at)?, backup.size)));
+        let newest = newest.map(|backup| (backup.taken_at, backup.size));
         self.clusters().entry(cluster.clone()).or_default().metrics.newest = newest;
     }
 

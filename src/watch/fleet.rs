@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use time::OffsetDateTime;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
@@ -13,7 +12,7 @@ use super::send::Sender;
 use super::{Counts, Latest, MaintenanceBoard, Options, Published, Trouble, WatchError, schedule, start_server};
 use crate::drift::sweep::{Checked, LastSweep};
 use crate::spec::model::DriftPolicy;
-use crate::units::{ClusterName, Span};
+use crate::units::{ClusterName, Span, Timestamp};
 
 /// After this many failed notifications in a row, a receiver gets no more until the next sweep. Otherwise a receiver that
 /// is down would cost half a minute for each cluster.
@@ -91,7 +90,7 @@ impl Service {
                     cluster: cluster.clone(),
                     drift: Err(trouble.clone()),
                     took: Duration::ZERO,
-                    at: OffsetDateTime::now_utc(),
+                    at: Timestamp::now(),
                 };
                 (self.clusters.keys().map(failed).collect(), vec![trouble])
             }

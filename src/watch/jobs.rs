@@ -56,7 +56,7 @@ impl JobNotifier {
         let valid_for = if is_finished { FINISHED_ALERT } else { self.every.duration() + MAX_ROUND };
         let resolved = earlier.filter(|earlier| earlier.outcome != notice.outcome);
         let mut alerts = Vec::from_iter(resolved.map(|earlier| job_alert_json(&earlier, now)));
-        alerts.push(job_alert_json(&notice, now.plus(valid_for)));
+        alerts.push(job_alert_json(&notice, now + valid_for));
         if !is_finished {
             notified.current.insert(notice.task, notice);
         }

@@ -22,7 +22,6 @@ use std::time::Instant;
 
 use change::NotificationState;
 use send::Sender;
-use time::OffsetDateTime;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -36,7 +35,7 @@ pub use crate::drift::trouble::Trouble;
 #[cfg(test)]
 pub use crate::drift::trouble::WatchRule;
 use crate::spec::model::DriftPolicy;
-use crate::units::{ClusterName, Fix, Hinted, Span};
+use crate::units::{ClusterName, Fix, Hinted, Span, Timestamp};
 use crate::view::health::metrics::MaintenanceMetrics;
 
 /// The result of one check.
@@ -161,7 +160,7 @@ async fn check_loop(
         counts.failed_looks += u64::from(result.drift.is_err());
         policy = result.policy.unwrap_or(policy);
         let cluster = result.cluster.or_else(|| notified.cluster.clone());
-        let at = OffsetDateTime::now_utc();
+        let at = Timestamp::now();
         let mut last = Last { cluster, drift: result.drift, took: started.elapsed(), at, counts };
         // Publish the result before notifying, because a recipient may open the page immediately.
         published.set(Latest::One(Box::new(last.clone())));

@@ -4,7 +4,6 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use serde_json::Value;
-use time::format_description::well_known::Rfc3339;
 
 use crate::drift::{Drift, Finding};
 use crate::erased::CollectMap as _;
@@ -144,11 +143,11 @@ fn check_outcome(last: &Last) -> Result<&Drift, &str> {
 /// Records when each finding was first observed.
 fn remember_since(notified: &mut NotificationState, last: &Last) {
     let Ok(drift) = &last.drift else { return };
-    let at = last.at.format(&Rfc3339).unwrap_or_default();
+    let at = last.at;
     let since = std::mem::take(&mut notified.since);
     let entry = |finding: &Finding| {
         let key = Key::of(finding);
-        let first_seen = since.get(&key).cloned().unwrap_or_else(|| at.clone());
+        let first_seen = since.get(&key).copied().unwrap_or(at);
         (key, first_seen)
     };
     // Keep resolved findings until Alertmanager has been notified of them.
@@ -160,8 +159,8 @@ fn remember_since(notified: &mut NotificationState, last: &Last) {
 fn alerts(notified: &NotificationState, last: &Last, every: Span) -> Option<Value> {
     let NotificationState { alertmanager: heard @ Notified { findings: before, failed }, since, cluster, .. } =
         notified;
-    let at = last.at.format(&Rfc3339).unwrap_or_default();
-    let alert = |finding| Alert::Finding { finding, since: since.get(&Key::of(finding)).unwrap_or(&at) };
+    let at = last.at;
+    let alert = |finding| Alert::Finding { finding, since: since.get(&Key::of(finding)).copied().unwrap_or(at) };
     let mut active: Vec<Alert<'_>> = Vec::new();
     let mut resolved: Vec<Alert<'_>> = Vec::new();
     let now = last.drift.as_ref().map(|drift| known(heard, drift)).unwrap_or_default();
@@ -169,17 +168,17 @@ fn alerts(notified: &NotificationState, last: &Last, every: Span) -> Option<Valu
         Ok(_) => {
             active.extend(now.values().map(alert));
             resolved.extend(before.iter().filter(|(key, _)| !now.contains_key(key)).map(|(_, finding)| alert(finding)));
-            resolved.extend(failed.as_ref().map(|why| Alert::Blind { why, since: &at }));
+            resolved.extend(failed.as_ref().map(|why| Alert::Blind { why, since: at }));
         }
         // After a failed check, earlier findings are not known to be resolved.
         Err(why) => {
             active.extend(before.values().map(alert));
-            active.push(Alert::Blind { why: &why.seen, since: &at });
+            active.push(Alert::Blind { why: &why.seen, since: at });
         }
     }
     if active.is_empty() && resolved.is_empty() {
         return None;
     }
-    let valid_for = time::Duration::try_from(schedule::stale_after(every)).unwrap_or(time::Duration::DAY);
+    let valid_for = schedule::stale_after(every);
     Some(alerts_json(cluster.as_ref()?.as_str(), last.at, &active, &resolved, valid_for))
 }

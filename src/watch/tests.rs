@@ -14,6 +14,8 @@ use super::*;
 use crate::drift::tests::scenario;
 use crate::plan::tests::builders::{Situation, healthy};
 use crate::spec::model::NoticeUrl;
+use crate::units::Timestamp;
+use crate::units::timestamp::time;
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -276,7 +278,7 @@ async fn alertmanager_receives_active_and_resolved_alerts() {
             let each = body.as_array().unwrap().iter().map(|alert| {
                 let time = |name: &str| {
                     let text = alert[name].as_str().unwrap();
-                    OffsetDateTime::parse(text, &time::format_description::well_known::Rfc3339).unwrap()
+                    time(text)
                 };
                 assert!(time("endsAt") >= time("startsAt"), "{alert}");
                 for labels in [&alert["labels"], &alert["annotations"]] {
@@ -288,7 +290,7 @@ async fn alertmanager_receives_active_and_resolved_alerts() {
                             .all(|value| value.as_str().is_some_and(|text| !text.is_empty()))
                     );
                 }
-                (alert["labels"]["alertname"].as_str().unwrap().to_owned(), time("endsAt") > OffsetDateTime::now_utc())
+                (alert["labels"]["alertname"].as_str().unwrap().to_owned(), time("endsAt") > Timestamp::now())
             });
             each.collect()
         })

@@ -34,7 +34,7 @@ impl Stamp {
 
     /// An account that writes the file cannot choose this time.
     pub fn changed_at(self) -> Timestamp {
-        Timestamp(u64::try_from(self.changed.0).unwrap_or_default().saturating_mul(1000))
+        Timestamp::from_unix_millis(u64::try_from(self.changed.0).unwrap_or_default().saturating_mul(1000))
     }
 
     /// Whether a marker with this stamp still describes the file.

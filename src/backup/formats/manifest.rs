@@ -4,8 +4,6 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use time::format_description::well_known::Rfc3339;
-use time::{OffsetDateTime, UtcOffset};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::damage::{self, Stamp};
@@ -60,7 +58,7 @@ pub struct Manifest {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub precedes_change: bool,
     /// When the backup was taken, as RFC 3339 in UTC.
-    pub taken_at: String,
+    pub taken_at: Timestamp,
     pub duration_ms: u64,
     pub verify: Verify,
     /// The member's raft index just before the backup. The backup includes at least everything applied up to it.
@@ -388,8 +386,7 @@ pub struct Broken {
 
 impl Listing {
     pub(in crate::backup) fn sort(&mut self) {
-        // As text, a time with an offset or an invalid one could sort last.
-        let time = |backup: &StoredBackup| Timestamp::parse(&backup.manifest.taken_at);
+        let time = |backup: &StoredBackup| backup.manifest.taken_at;
         self.complete.order_by(|one, other| (time(one), &one.manifest.id).cmp(&(time(other), &other.manifest.id)));
     }
 
@@ -514,13 +511,6 @@ impl BackupError {
     }
 }
 
-pub(in crate::backup) fn rfc3339(now: OffsetDateTime) -> String {
-    // Use whole seconds, so that the strings sort chronologically. This only fails for years that RFC 3339 cannot
-    // represent.
-    let now = now.to_offset(UtcOffset::UTC).replace_nanosecond(0).unwrap_or(now);
-    now.format(&Rfc3339).unwrap_or_default()
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
@@ -542,7 +532,7 @@ mod tests {
             tools_version: Version::new(3, 2, 32),
             before: None,
             precedes_change: false,
-            taken_at: taken_at.to_owned(),
+            taken_at: taken_at.parse().unwrap(),
             duration_ms: 1200,
             verify: Verify::Restore,
             raft_index: RaftIndex(77),
@@ -683,7 +673,7 @@ mod tests {
             ("d", Verify::Hash),
             ("e", Verify::Hash),
         ] {
-            let manifest = manifest(id, "prod", &format!("2026-11-21T01:00:00Z-{id}"));
+            let manifest = manifest(id, "prod", "2026-11-21T01:00:00Z");
             put(root.path(), &Manifest { verify, ..manifest }).await;
         }
         let needed = BTreeMap::from([("a".to_owned(), "its run has not finished".to_owned())]);

@@ -16,7 +16,7 @@ const DAYS_SINCE_MONDAY: u64 = 3;
 /// Returns the ID and the time of each backup.
 pub(crate) fn times_of(backups: &[StoredBackup]) -> Vec<(&str, Timestamp)> {
     let manifests = backups.iter().map(|kept| &kept.manifest);
-    manifests.filter_map(|manifest| Some((manifest.id.as_str(), Timestamp::parse(&manifest.taken_at)?))).collect()
+    manifests.map(|manifest| (manifest.id.as_str(), manifest.taken_at)).collect()
 }
 
 /// Returns the backup with the data that the cluster has lost, if it has lost any. `backups` are its own, oldest first.
@@ -51,12 +51,13 @@ pub(crate) fn kept<'a>(retention: Retention, newest_first: &[(&'a str, Timestamp
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::units::timestamp::time;
 
     #[test]
     fn periods_without_a_backup_do_not_count() {
         let times =
             ["12-28T10:40", "12-28T10:10", "12-28T03:00", "12-27T23:59", "12-27T08:00", "12-21T00:00", "11-01T12:00"];
-        let backups = times.map(|time| (time, Timestamp::parse(&format!("2026-{time}:00Z")).unwrap()));
+        let backups = times.map(|at| (at, time(&format!("2026-{at}:00Z"))));
         let kept = |hourly, daily, weekly| {
             kept(Retention { hourly, daily, weekly, ..Retention::default() }, &backups)
                 .into_keys()

@@ -3,7 +3,7 @@
 use super::manifest::{Listing, Manifest, StoredBackup};
 use crate::facts::identity::{IdentityRecord, KnownBackup, Ownership};
 use crate::spec::model::BackupPolicy;
-use crate::units::{BranchId, ClusterName, Timestamp};
+use crate::units::{BranchId, ClusterName};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BackupScope {
@@ -52,7 +52,7 @@ impl Manifest {
     }
 
     pub(crate) fn known(&self) -> KnownBackup {
-        let taken_at = Timestamp::parse(&self.taken_at).unwrap_or_default();
+        let taken_at = self.taken_at;
         KnownBackup {
             id: self.id.clone(),
             taken_at,

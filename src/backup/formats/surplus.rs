@@ -3,12 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
-
 use super::manifest::{Listing, StoredBackup};
 use crate::spec::model::Verify;
-use crate::units::{ClusterId, ClusterName, Minor};
+use crate::units::{ClusterId, ClusterName, Minor, Timestamp};
 
 /// The newest backup of each etcd minor version is kept until the cluster's newest backup is this much younger. It is
 /// the only way to roll back across several rungs.
@@ -31,7 +28,7 @@ struct Newer {
     /// One of them was verified by a test restore.
     restored: bool,
     minors: BTreeSet<Minor>,
-    newest: Option<OffsetDateTime>,
+    newest: Option<Timestamp>,
 }
 
 /// Decides which backups of `cluster` to remove. It keeps the newest `keep` scheduled ones, as many of those that runs
@@ -52,10 +49,9 @@ pub fn decide_pruning(
         let is_newest_restored =
             backup.manifest.verify == Verify::Restore && !std::mem::replace(&mut newer.restored, true);
         let minor = backup.manifest.server_version.minor();
-        let taken_at = OffsetDateTime::parse(&backup.manifest.taken_at, &Rfc3339).ok();
-        let newest = newer.newest.get_or_insert(taken_at.unwrap_or(OffsetDateTime::UNIX_EPOCH));
-        let is_newest_of_minor =
-            newer.minors.insert(minor) && taken_at.is_some_and(|taken_at| *newest - taken_at < MINOR_RETENTION);
+        let taken_at = backup.manifest.taken_at;
+        let newest = newer.newest.get_or_insert(taken_at);
+        let is_newest_of_minor = newer.minors.insert(minor) && newest.since(taken_at) < MINOR_RETENTION;
         let (count, group) = match backup.manifest.is_scheduled() {
             true => (&mut newer.scheduled, "with its cluster ID"),
             false => (&mut newer.by_runs, "that runs have taken"),

@@ -88,7 +88,7 @@ impl Trust {
 /// Whether a date that a file claims cannot be true. `written` is asked for the file's stamp only if the date is ahead of
 /// this machine's clock, which may be the one that is wrong.
 pub(in crate::backup) fn is_in_future(date: Timestamp, written: impl FnOnce() -> Option<Stamp>) -> bool {
-    let earliest = date.minus(MAX_CLOCK_SKEW);
+    let earliest = date - MAX_CLOCK_SKEW;
     earliest > Timestamp::now() && written().is_none_or(|stamp| earliest > stamp.changed_at())
 }
 
@@ -99,9 +99,9 @@ mod tests {
 
     #[test]
     fn a_date_is_in_the_future_only_if_both_clocks_say_so() {
-        let in_hours = |hours: u64| Timestamp::now().plus(Duration::from_secs(hours * 3600));
+        let in_hours = |hours: u64| Timestamp::now() + Duration::from_secs(hours * 3600);
         let written_at = |time: Timestamp| {
-            Some(Stamp::of_object(&Listed { key: String::new(), size: 0, modified: (time.0 / 1000).cast_signed() }))
+            Some(Stamp::of_object(&Listed { key: String::new(), size: 0, modified: time.unix_seconds() }))
         };
         assert!(!is_in_future(in_hours(14), || written_at(in_hours(0))), "the writer's clock is skewed");
         assert!(!is_in_future(in_hours(1000), || written_at(in_hours(1000))), "this machine's clock is behind");

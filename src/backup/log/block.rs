@@ -149,7 +149,7 @@ impl<'a> Block<'a> {
 
     pub fn extent(&self) -> Extent {
         let Header { after, last, until, .. } = self.header;
-        Extent { after: Revision(after), last: Revision(last), until: Timestamp(until) }
+        Extent { after: Revision(after), last: Revision(last), until: Timestamp::from_unix_millis(until) }
     }
 
     /// Refuses a block that lacks a required signature, and otherwise returns the doubts about it.

@@ -96,12 +96,12 @@ impl BlockQueue {
 
     /// `transactions` must be the next revisions. Returns whether enough is queued for a whole segment.
     pub fn add(&mut self, mut transactions: Vec<Transaction>, ttls: BTreeMap<i64, i64>) -> io::Result<bool> {
-        transactions.iter_mut().for_each(|transaction| transaction.not_before = self.position.until.0);
+        transactions.iter_mut().for_each(|transaction| transaction.not_before = self.position.until.unix_millis());
         let Some(last) = transactions.last() else { return Ok(false) };
         self.position.revision = Revision(last.revision);
         self.position.tail = Some(tail_digest(last));
         // So that the time of the last write is soon covered, if no other follows.
-        self.store_through(Timestamp(last.at));
+        self.store_through(Timestamp::from_unix_millis(last.at));
         self.open.extend(Payload { transactions, ttls, ..Payload::default() }.encode_to_vec());
         self.advance();
         if self.open.len() >= MAX_BLOCK_SIZE {
@@ -161,13 +161,13 @@ impl BlockQueue {
         let Position { timeline, revision: last, until, tail } = self.position;
         // A block with only a checkpoint must not take the name of the one before.
         let until =
-            if last == self.sealed.0 { until.max(Timestamp(self.sealed.1.0 + 1)) } else { until.max(self.sealed.1) };
+            if last == self.sealed.0 { until.max(self.sealed.1.next_millisecond()) } else { until.max(self.sealed.1) };
         let extent = Extent { after: self.sealed.0, last, until };
         let header = Header {
             timeline: timeline.to_string(),
             after: extent.after.0,
             last: last.0,
-            until: until.0,
+            until: until.unix_millis(),
             tail,
             ..Header::default()
         };

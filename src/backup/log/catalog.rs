@@ -48,12 +48,12 @@ pub(crate) struct Extent {
 
 impl Extent {
     pub fn key(self, timeline: TimelineId) -> String {
-        format!("{timeline}/{:020}-{:020}-{}.seg", self.after.0, self.last.0, self.until.0)
+        format!("{timeline}/{:020}-{:020}-{}.seg", self.after.0, self.last.0, self.until.unix_millis())
     }
 
     fn parse(name: &str) -> Option<Self> {
         let [after, last, until] = fields(name.strip_suffix(".seg")?)?.map(|number| number.parse().ok());
-        Some(Self { after: Revision(after?), last: Revision(last?), until: Timestamp(until?) })
+        Some(Self { after: Revision(after?), last: Revision(last?), until: Timestamp::from_unix_millis(until?) })
     }
 
     /// `next` must continue or overlap it.
@@ -75,13 +75,13 @@ pub(crate) struct Base {
 
 impl Base {
     pub fn key(&self, timeline: TimelineId) -> String {
-        format!("{timeline}/{:020}-{}-{:08x}-{}.base", self.revision.0, self.at.0, self.setup, self.backup)
+        format!("{timeline}/{:020}-{}-{:08x}-{}.base", self.revision.0, self.at.unix_millis(), self.setup, self.backup)
     }
 
     fn parse(name: &str) -> Option<Self> {
         let [revision, at, setup, backup] = fields(name.strip_suffix(".base")?)?;
         let revision = Revision(revision.parse().ok()?);
-        let at = Timestamp(at.parse().ok()?);
+        let at = Timestamp::from_unix_millis(at.parse().ok()?);
         Some(Self { revision, at, setup: u32::from_str_radix(setup, 16).ok()?, backup: backup.to_owned() })
     }
 }

@@ -14,7 +14,7 @@ use super::restorable::{Route, Target};
 use crate::backup::error::BackupError;
 use crate::backup::formats::directory::PartDir;
 use crate::backup::formats::identities::Identities;
-use crate::backup::formats::manifest::{Manifest, StoredBackup, V3Content, rfc3339};
+use crate::backup::formats::manifest::{Manifest, StoredBackup, V3Content};
 use crate::backup::formats::opened::{Opened, Origin, PlainCopy};
 use crate::backup::formats::rebuilt;
 use crate::backup::log_error::LogError;
@@ -119,7 +119,7 @@ impl ChangeLog {
                 rebuilt::write(&replay.history, replay.compacted, (&base.kept.path, scratch.path()))?;
             let manifest = Manifest {
                 id: ReplayedId { base: &route.base.backup, revision }.to_string(),
-                taken_at: rfc3339(replay.at.to_utc()),
+                taken_at: replay.at.whole_second(),
                 v3: Some(V3Content { size: snapshot.size, sha256, revision, keys: None }),
                 v2: None,
                 before: None,
@@ -211,8 +211,8 @@ impl ChangeLog {
             let mut is_done = false;
             for transaction in payload.transactions.iter().filter(|transaction| transaction.revision > before.0) {
                 let revision = replay.history.revision();
-                let at = Timestamp(transaction.at);
-                let from = Timestamp(transaction.not_before);
+                let at = Timestamp::from_unix_millis(transaction.at);
+                let from = Timestamp::from_unix_millis(transaction.not_before);
                 is_done = match route.target {
                     Target::Time(wanted) if at > wanted && wanted.since(from) > TIME_TOLERANCE => {
                         return Err(Failed::Other(LogError::NoTimes { from, to: at, revision }.into()));

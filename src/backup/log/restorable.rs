@@ -150,7 +150,7 @@ impl Restorable {
         let bases = self.lost_bases().map(|(timeline, base)| {
             (DamagedPart::Backup { id: base.backup.clone() }, self.lost_period(timeline, base.revision, base.at))
         });
-        let losses = bases.chain(holes).filter(|(_, lost)| lost.until >= now.minus(self.keep_log));
+        let losses = bases.chain(holes).filter(|(_, lost)| lost.until >= now - self.keep_log);
         let mut damage: Vec<LogDamage> = losses.map(|(part, lost)| LogDamage { part, lost: Some(lost) }).collect();
         for id in &self.broken {
             let part = DamagedPart::Backup { id: id.clone() };

@@ -69,9 +69,12 @@ impl Matches {
         let revision = Revision(transaction.revision);
         let moment = match recorded {
             Recorded::InCluster => Moment { revision, at: None, timeline: None, is_current: true },
-            Recorded::InLog { timeline, is_current } => {
-                Moment { revision, at: Some(Timestamp(transaction.at)), timeline: Some(timeline), is_current }
-            }
+            Recorded::InLog { timeline, is_current } => Moment {
+                revision,
+                at: Some(Timestamp::from_unix_millis(transaction.at)),
+                timeline: Some(timeline),
+                is_current,
+            },
         };
         if self.found.len() < self.search.limit {
             self.list(transaction, moment);

@@ -11,7 +11,11 @@ use crate::etcd::{KeyChange, Record, Transaction};
 use crate::units::{ClusterId, Revision, Timestamp};
 
 pub(super) const TIMELINE: TimelineId = TimelineId { number: 1, cluster_id: ClusterId(7), nonce: 0 };
-const EXTENT: Extent = Extent { after: Revision(1), last: Revision(3), until: Timestamp(9) };
+const EXTENT: Extent = Extent {
+    after: Revision(1),
+    last: Revision(3),
+    until: Timestamp::from_utc(jiff::civil::datetime(1970, 1, 1, 0, 0, 0, 9_000_000)),
+};
 
 /// Puts one key.
 pub(super) fn transaction(revision: u64, at: u64) -> Transaction {

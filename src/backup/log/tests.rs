@@ -39,7 +39,7 @@ struct Fixture {
 }
 
 fn base(revision: u64, at: u64) -> Base {
-    Base { revision: Revision(revision), at: Timestamp(at), setup: 0, backup: format!("b{at}") }
+    Base { revision: Revision(revision), at: Timestamp::from_unix_millis(at), setup: 0, backup: format!("b{at}") }
 }
 
 /// The log of cluster `test` among the backups in `dir`.
@@ -62,7 +62,12 @@ fn with_all_bases(catalog: Catalog) -> Restorable {
 
 fn queue(revision: u64) -> BlockQueue {
     BlockQueue::new(
-        Position { timeline: TIMELINE, revision: Revision(revision), until: Timestamp(0), tail: None },
+        Position {
+            timeline: TIMELINE,
+            revision: Revision(revision),
+            until: Timestamp::from_unix_millis(0),
+            tail: None,
+        },
         Vec::new(),
         None,
     )
@@ -81,7 +86,7 @@ impl Fixture {
 
     fn write(&mut self, revision: u64, at: u64) {
         self.queue.add(vec![transaction(revision, at)], BTreeMap::new()).unwrap();
-        self.queue.confirm(Revision(revision), Timestamp(at + 100));
+        self.queue.confirm(Revision(revision), Timestamp::from_unix_millis(at + 100));
         self.queue.seal_now().unwrap();
         let segment = self.queue.next_segment().unwrap();
         self.queue.mark_stored(segment.blocks);
@@ -123,20 +128,20 @@ async fn keys(opened: &Opened) -> Vec<crate::etcd::Record> {
 #[tokio::test]
 async fn a_time_gives_the_same_snapshot_as_its_revision() {
     let mut log = Fixture::up_to(9);
-    let by_time = log.restore(Target::Time(Timestamp(5999))).await.unwrap();
+    let by_time = log.restore(Target::Time(Timestamp::from_unix_millis(5999))).await.unwrap();
     let by_revision = log.restore(Target::Revision(Revision(5))).await.unwrap();
     assert_eq!(by_time.kept.manifest.id, "b1000-r5");
     assert_eq!(by_time.snapshot.as_ref().unwrap().sha256, by_revision.snapshot.as_ref().unwrap().sha256);
     assert_eq!(log.value(Target::Latest).await, "9");
-    assert!(matches!(log.error(Target::Time(Timestamp(999))).await, LogError::NoTime(_)));
-    assert!(matches!(log.error(Target::Time(Timestamp(DAY))).await, LogError::Ended { .. }));
+    assert!(matches!(log.error(Target::Time(Timestamp::from_unix_millis(999))).await, LogError::NoTime(_)));
+    assert!(matches!(log.error(Target::Time(Timestamp::from_unix_millis(DAY))).await, LogError::Ended { .. }));
     assert!(matches!(log.error(Target::Revision(Revision(10))).await, LogError::NoRevision(_)));
     let without_base = Restorable::new(log.log.catalog().unwrap(), Default::default());
     assert!(matches!(without_base.route(Target::Latest), Err(LogError::BaseMissing(_))));
     // The recorder was down, so revision 10 may have been written at any time in between.
     log.write(10, 19 * SECOND);
     assert!(matches!(
-        log.error(Target::Time(Timestamp(14 * SECOND))).await,
+        log.error(Target::Time(Timestamp::from_unix_millis(14 * SECOND))).await,
         LogError::NoTimes { revision: Revision(9), .. }
     ));
 }
@@ -158,7 +163,7 @@ async fn any_damage_is_an_error_that_names_the_last_good_revision() {
     std::fs::copy(&log.segments()[2], &path).unwrap();
     assert!(matches!(log.error(Target::Latest).await, LogError::Segment { flaw: Flaw::Misplaced, .. }));
     std::fs::remove_file(&path).unwrap();
-    for target in [Target::Latest, Target::Revision(Revision(4)), Target::Time(Timestamp(4000))] {
+    for target in [Target::Latest, Target::Revision(Revision(4)), Target::Time(Timestamp::from_unix_millis(4000))] {
         assert!(matches!(log.error(target).await, LogError::Hole { after: Revision(2) }));
     }
     assert_eq!(log.value(Target::Revision(Revision(2))).await, "2");
@@ -206,7 +211,7 @@ async fn overlaps_are_read_once_and_merged() {
         let mut matches = Matches::new(search.clone());
         log.log.search(&log.log.catalog().unwrap(), None, &Identities::default(), &mut matches).unwrap();
         assert!(matches.finish().found.iter().map(|found| found.moment.revision.0).eq(2..=320));
-        log.log.merge(&log.log.catalog().unwrap(), Timestamp(321 * SECOND)).unwrap();
+        log.log.merge(&log.log.catalog().unwrap(), Timestamp::from_unix_millis(321 * SECOND)).unwrap();
     }
 }
 
@@ -216,25 +221,33 @@ fn pruning_keeps_every_moment_of_its_period_even_if_it_is_interrupted() {
     const HOUR: u64 = DAY / 24;
     let bases: Vec<Base> =
         (0..240).step_by(6).map(|hour| Base { setup: u32::from(hour > 200), ..base(hour, hour * HOUR) }).collect();
-    let segment =
-        |hour: u64| Extent { after: Revision(hour), last: Revision(hour + 1), until: Timestamp((hour + 1) * HOUR) };
+    let segment = |hour: u64| Extent {
+        after: Revision(hour),
+        last: Revision(hour + 1),
+        until: Timestamp::from_unix_millis((hour + 1) * HOUR),
+    };
     let keys = (0..240).map(|hour| segment(hour).key(TIMELINE)).chain(bases.iter().map(|base| base.key(TIMELINE)));
     let mut objects: Objects = keys.map(|key| (key, Stamp::default())).collect();
     let mut backups: Vec<_> = bases.iter().map(|base| (base.backup.as_str(), base.at)).collect();
     let expired = |objects: &Objects, backups: &[_], day| {
-        upkeep::expired(&Catalog::from_objects(objects), backups, Timestamp(day * DAY), Duration::from_millis(7 * DAY))
+        upkeep::expired(
+            &Catalog::from_objects(objects),
+            backups,
+            Timestamp::from_unix_millis(day * DAY),
+            Duration::from_millis(7 * DAY),
+        )
     };
     for key in expired(&objects, &backups, 10) {
         objects.remove(&key).unwrap();
         let ranges = with_all_bases(Catalog::from_objects(&objects)).ranges;
-        assert!(matches!(&ranges[..], [it] if it.bases[0].at.0 <= 3 * DAY && it.last.0 == 240), "{key}");
+        assert!(matches!(&ranges[..], [it] if it.bases[0].at.unix_millis() <= 3 * DAY && it.last.0 == 240), "{key}");
     }
     let left: Vec<u64> = Catalog::from_objects(&objects).bases().map(|(_, base)| base.revision.0).collect();
     assert_eq!(left, [72, 96, 120, 144, 168, 192, 204, 216, 234]);
     assert_eq!(objects.len(), left.len() + 169);
     // A stopped log has the newest data, until there is a later backup.
     assert!(expired(&objects, &backups, 99).len() < objects.len() - 6);
-    backups.push(("later", Timestamp(50 * DAY)));
+    backups.push(("later", Timestamp::from_unix_millis(50 * DAY)));
     assert_eq!(expired(&objects, &backups, 99).len(), objects.len());
 }
 

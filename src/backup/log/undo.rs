@@ -68,7 +68,7 @@ impl Undo {
 /// A revision number from before a restore may mean other data today.
 fn target_before(moment: Moment) -> Target {
     match moment.at {
-        Some(at) if !moment.is_current => Target::Time(at.minus(Duration::from_millis(1))),
+        Some(at) if !moment.is_current => Target::Time(at - Duration::from_millis(1)),
         _ => Target::Revision(Revision(moment.revision.0.saturating_sub(1))),
     }
 }

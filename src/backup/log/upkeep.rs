@@ -109,7 +109,7 @@ impl ChangeLog {
 /// Returns the keys to remove, in order. Every moment of the last `keep` that can be restored stays so. `backups` has the
 /// ID and the time of each usable backup of the cluster.
 pub(super) fn expired(catalog: &Catalog, backups: &[(&str, Timestamp)], now: Timestamp, keep: Duration) -> Vec<String> {
-    let cutoff = now.minus(keep);
+    let cutoff = now - keep;
     let ranges = Restorable::new(catalog.clone(), backups.iter().map(|(id, _)| (*id).to_owned()).collect()).ranges;
     // However old it is, the log may have the newest copy of the data.
     let is_obsolete = |until: Timestamp| until < cutoff && backups.iter().any(|(_, taken)| *taken > until);

@@ -4,12 +4,10 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use time::OffsetDateTime;
-
 use super::unpack::{MAX_UNPACKED_SIZE, Packing, Unpacker};
 use crate::backup::error::BackupError;
 use crate::backup::formats::directory::PartDir;
-use crate::backup::formats::manifest::{Manifest, StoredBackup, V3Content, rfc3339};
+use crate::backup::formats::manifest::{Manifest, StoredBackup, V3Content};
 use crate::backup::formats::opened::{BackupFile, Opened, Origin, PlainCopy};
 use crate::backup::formats::rebuilt;
 use crate::backup::stores::background::in_background;
@@ -17,7 +15,7 @@ use crate::etcd::SnapshotDb;
 use crate::etcd::snapshot::{self, SnapshotFileError};
 use crate::facts::origin::Doubts;
 use crate::spec::model::Verify;
-use crate::units::{Bytes, ClusterId, MemberId, RaftIndex, Revision, Sha256, Version};
+use crate::units::{Bytes, ClusterId, MemberId, RaftIndex, Revision, Sha256, Timestamp, Version};
 
 /// The placeholder for the names of the cluster and the member, which a snapshot does not record.
 const UNKNOWN: &str = "unknown";
@@ -107,7 +105,7 @@ async fn describe(path: &Path, snapshot: BackupFile, sha256: Sha256, origin: Ori
         tools_version: version,
         before: None,
         precedes_change: false,
-        taken_at: rfc3339(OffsetDateTime::from(modified)),
+        taken_at: Timestamp::from(modified).whole_second(),
         duration_ms: 0,
         verify: Verify::Hash,
         raft_index: RaftIndex(0),

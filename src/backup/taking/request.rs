@@ -3,12 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
-use time::OffsetDateTime;
-
 use crate::etcd::{Client, Login};
 use crate::host::Host;
 use crate::spec::model::Verify;
-use crate::units::{Bytes, ClusterId, ClusterName, MemberName, Revision, Version};
+use crate::units::{Bytes, ClusterId, ClusterName, MemberName, Revision, Timestamp, Version};
 
 /// A request to take one backup.
 pub struct Request<'a> {
@@ -26,7 +24,7 @@ pub struct Request<'a> {
     /// The v2 key space.
     pub v2: Option<V2Part<'a>>,
     pub tools: Tools<'a>,
-    pub now: OffsetDateTime,
+    pub now: Timestamp,
     pub progress: &'a (dyn Fn(Progress) + Send + Sync),
 }
 

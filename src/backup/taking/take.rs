@@ -11,7 +11,7 @@ use super::v3_compare::LiveMember;
 use crate::backup::error::BackupError;
 use crate::backup::formats::directory::PartDir;
 use crate::backup::formats::manifest::{
-    self, Check, Manifest, SNAPSHOT, StoredBackup, V2_ARCHIVE, V2Content, V3Content, rfc3339,
+    self, Check, Manifest, SNAPSHOT, StoredBackup, V2_ARCHIVE, V2Content, V3Content,
 };
 use crate::backup::formats::setup_files::SetupFiles;
 use crate::backup::stores::arriving::Arrival;
@@ -131,7 +131,7 @@ pub(in crate::backup) async fn take_hidden(
         tools_version: request.tools.version.clone(),
         before: request.before.cloned(),
         precedes_change,
-        taken_at: rfc3339(request.now),
+        taken_at: request.now.whole_second(),
         duration_ms: u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX),
         verify: request.verify,
         raft_index: identity.raft_index,

@@ -5,7 +5,6 @@ use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 
 use clap::Args;
-use time::OffsetDateTime;
 
 use crate::cli::args::SpecOptions;
 use crate::cli::command::{Command, Example, Invocation, Subcommands, example, subcommands};
@@ -17,7 +16,7 @@ use crate::cli::session;
 use crate::cli::session::runtime;
 use crate::pki::{KeyAndCertificate, new_ca};
 use crate::session::{ClientSubject, CommandRule};
-use crate::units::Age;
+use crate::units::{Age, Timestamp};
 use crate::view::escape_lines;
 
 /// Create a CA, or issue a client certificate.
@@ -113,7 +112,7 @@ fn parse_common_name(text: &str) -> Result<String, String> {
 }
 
 fn init(args: &InitArgs, screen: &Screen) -> Result<Exit, Failure> {
-    let now = OffsetDateTime::now_utc();
+    let now = Timestamp::now();
     let name = args.name.clone().unwrap_or_else(|| format!("etcd CA {}", now.date()));
     let ca = new_ca(&name, args.validity.duration(), now)
         .map_err(|error| Failure::ruled(CommandRule::MachineFit, error.to_string()))?;

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use time::OffsetDateTime;
 
 use crate::atomic_file::{self, WriteMode};
 use crate::cli::args::{Json, SpecOptions};
@@ -28,7 +27,7 @@ use crate::drift::sweep::{Checked, LastSweep, SHARD_FORMAT, Shard, ShardResult, 
 use crate::session::CommandRule;
 use crate::session::fleet::Fleet;
 use crate::spec::cluster_names;
-use crate::units::{ClusterName, Hinted, Span};
+use crate::units::{ClusterName, Hinted, Span, Timestamp};
 use crate::view::fleet::{ClusterOutcome, FleetCommand, Row, fleet_json, fleet_markdown, shard_gap};
 use crate::view::health::drift::{sweep_junit, sweep_log_text};
 use crate::view::health::metrics::{sweep_metrics, sweep_service_metrics};
@@ -132,7 +131,7 @@ fn run_once(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
         Err(failure)
     })?;
     if let Some(path) = &args.prometheus {
-        write(path, &drift_metrics(name, Looked::Seen(&drift), started.elapsed(), OffsetDateTime::now_utc()))?;
+        write(path, &drift_metrics(name, Looked::Seen(&drift), started.elapsed(), Timestamp::now()))?;
     }
     if let Some(path) = &args.junit {
         write(path, &drift_junit(&drift))?;
@@ -144,7 +143,7 @@ fn run_once(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
 
 /// Writes the metrics and JUnit files for a failed check.
 fn write_failed(args: &DriftArgs, cluster: &str, started: Instant, failure: &Failure) -> Result<(), Failure> {
-    let now = OffsetDateTime::now_utc();
+    let now = Timestamp::now();
     if let Some(path) = &args.prometheus {
         write(path, &drift_metrics(cluster, Looked::Failed, started.elapsed(), now))?;
     }
@@ -267,7 +266,7 @@ fn check_or_collect(args: &DriftArgs, context: &Context) -> Result<Swept, Failur
 fn store(args: &DriftArgs, fleet: &Fleet, clusters: Vec<Checked>) -> (Vec<Checked>, Result<(), Failure>) {
     let Some(shard) = args.fleet.shard else { return (clusters, Ok(())) };
     let sweep = args.shards.sweep.clone();
-    let finished_at = OffsetDateTime::now_utc();
+    let finished_at = Timestamp::now();
     let result = ShardResult { format: SHARD_FORMAT, shard, sweep, finished_at, clusters };
     let stored = fleet.store_shard(&result).map_err(failure_of);
     (result.clusters, stored)
@@ -301,7 +300,7 @@ fn collect(args: &DriftArgs, fleet: &Fleet, context: &Context) -> Result<(Vec<Ch
             None => format!("shard {shard} ran with a spec that lacks this cluster"),
         };
         let drift = Err(Failure::ruled(CommandRule::ShardsReported, seen).summarize());
-        Checked { cluster: cluster.clone(), drift, took: Duration::ZERO, at: OffsetDateTime::now_utc() }
+        Checked { cluster: cluster.clone(), drift, took: Duration::ZERO, at: Timestamp::now() }
     };
     let checks = fleet.clusters.iter().map(|selected| &selected.cluster.name).map(check_of).collect();
     Ok((checks, (shards, missing)))
@@ -331,7 +330,7 @@ fn sweep_on_schedule(args: &DriftArgs, every: Span, context: &Context) -> Result
         let rows: Vec<Row> = last.clusters.iter().map(Row::of_check).collect();
         screen.print(
             || fleet_json(FleetCommand::Drift, &rows, None),
-            |_| sweep_log_text(&rows, OffsetDateTime::now_utc(), log_style(&screen.terminal)),
+            |_| sweep_log_text(&rows, Timestamp::now(), log_style(&screen.terminal)),
         );
         publish(args, problems, screen, || sweep_service_metrics(last));
     };

@@ -1,7 +1,6 @@
 //! `quorate unlock`: removes a stale state lock record left by another machine.
 
 use clap::Args;
-use time::OffsetDateTime;
 
 use crate::cli::args::{Json, SpecOptions};
 use crate::cli::command::{Command, Example, Invocation, example};
@@ -13,7 +12,7 @@ use crate::cli::{approve, session};
 use crate::erased::Order as _;
 use crate::session::{CommandRule, is_here};
 use crate::state::{Holder, LockSeen, State};
-use crate::units::{fix, mention, quorate};
+use crate::units::{Timestamp, fix, mention, quorate};
 use crate::view::{unlock_json, unlock_text};
 
 /// Remove a stale lock left by another machine.
@@ -62,7 +61,7 @@ fn run(args: &UnlockArgs, context: &Context) -> Result<Exit, Failure> {
 
 fn unlock(args: &UnlockArgs, context: &Context, state: &State, lock: &LockSeen) -> Result<(), Failure> {
     let screen = &context.screen;
-    screen.print_text(|style| unlock_text(lock, OffsetDateTime::now_utc(), style));
+    screen.print_text(|style| unlock_text(lock, Timestamp::now(), style));
     let mut unlocked = false;
     match lock {
         LockSeen::Free => {}

@@ -2,8 +2,6 @@
 
 use std::time::Instant;
 
-use time::OffsetDateTime;
-
 use super::driver::{Driver, READS};
 use super::report::Report;
 use crate::cli::context::Context;
@@ -17,6 +15,7 @@ use crate::drift::sweep::Checked;
 use crate::execute::StopSignal;
 use crate::session::Session;
 use crate::session::fleet::{Fleet, pool};
+use crate::units::Timestamp;
 use crate::view::fleet::{FleetProgress, Row};
 use crate::view::{
     Output, ProgressFormat, drift_json, drift_markdown, drift_text, error_json, failure_text, json_line,
@@ -72,7 +71,7 @@ pub(in crate::cli) fn sweep(
                 Err(failure.with_options(&again::command(&context, &["plan"], &session.sensitive)).summarize())
             }
         };
-        let checked = Checked { cluster: name.clone(), drift, took: started.elapsed(), at: OffsetDateTime::now_utc() };
+        let checked = Checked { cluster: name.clone(), drift, took: started.elapsed(), at: Timestamp::now() };
         report_on(&checked, false, &context.screen).finished(progress, screen);
         Some(checked)
     });

@@ -7,7 +7,7 @@ use crate::facts::kubeadm::{KubeadmPaths, is_stacked};
 use crate::facts::survey::SurveyedMember;
 use crate::health::member::host;
 use crate::health::{Judged, NotMade, one};
-use crate::units::{Problem, fix, whole_second};
+use crate::units::{Problem, fix};
 
 pub(super) fn checks(input: &Input<'_>, member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {
     vec![
@@ -37,7 +37,7 @@ fn manifest_unchanged(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged 
     let (then, now) =
         before.unit_sha256.zip(pod.sha256).ok_or_else(|| NotMade::unknown("its manifest cannot be read"))?;
     one((then != now).then(|| {
-        let declared = format!("{} as of {} (sha256 {})", pod.manifest, whole_second(&before.seen_at), then.short());
+        let declared = format!("{} as of {} (sha256 {})", pod.manifest, before.seen_at.whole_second(), then.short());
         let container = member.facts().and_then(|facts| facts.container.as_ref());
         let image = container.map(|container| format!(", image {}", container.image)).unwrap_or_default();
         let cause = match member.host().is_some_and(is_stacked) {

@@ -7,7 +7,7 @@ use crate::facts::survey::{MemberState, SurveyedMember};
 use crate::health::member::{host, no_response};
 use crate::health::{Judged, NotMade, one};
 use crate::spec::model::Systemd;
-use crate::units::{Problem, fix, whole_second};
+use crate::units::{Problem, fix};
 
 pub(super) fn checks(systemd: &Systemd, input: &Input<'_>, member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {
     vec![
@@ -73,7 +73,7 @@ fn unit_unchanged(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
         return Err(NotMade::unknown("its unit file cannot be read"));
     };
     one((then != now).then(|| {
-        let declared = format!("{} as of {} (sha256 {})", unit.name, whole_second(&before.seen_at), then.short());
+        let declared = format!("{} as of {} (sha256 {})", unit.name, before.seen_at.whole_second(), then.short());
         let found = format!("the unit or one of its drop-ins has changed (sha256 {})", now.short());
         Problem::new(declared, found)
             .fix(fix!(format!("check `systemctl cat {}` on its host; ", unit.name), baseline::REVERT_OR_ACCEPT_HINT))

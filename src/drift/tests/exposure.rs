@@ -7,6 +7,7 @@ use crate::health::exposure::{ApplicableFlaw, Exposure, outdated_facts};
 use crate::knowledge::FlawKind;
 use crate::plan::tests::builders::*;
 use crate::spec::model::ExposurePolicy;
+use crate::units::Timestamp;
 
 fn exposure(situation: Situation) -> Exposure {
     scenario(situation).drift().exposure.unwrap()
@@ -75,8 +76,8 @@ fn a_release_that_the_facts_lack_is_advice() {
 fn facts_are_outdated_after_six_months() {
     let situation = healthy("3.6.18");
     let survey = Survey::from_inventory(&situation.inventory);
-    let released = KNOWLEDGE.newest_release_date().unwrap().midnight().assume_utc();
-    let after = |days| outdated_facts(&survey, &KNOWLEDGE, released + time::Duration::days(days));
+    let released = Timestamp::from_utc(KNOWLEDGE.newest_release_date().unwrap().into());
+    let after = |days: u64| outdated_facts(&survey, &KNOWLEDGE, released + std::time::Duration::from_hours(days * 24));
     assert!(after(180).is_none());
     assert!(after(190).is_some());
 }

@@ -43,7 +43,7 @@ fn every_refusal_of_a_restart_is_a_finding() {
         let restart = situation.clone().with_rewrites().setting("snapshot-count", "5000");
         let refusals = restart.every_facts(|facts| facts.files.clear()).plan().unwrap_err();
         // `apply` installs the binary again, which a restart by any other means would not.
-        let is_repaired = rule == "member-binary";
+        let is_repaired = matches!(rule, "member-binary" | "binary-on-disk");
         assert_eq!(refusals.iter().any(|refusal| refusal.rule == rule), !is_repaired, "{rule}: {refusals:#?}");
 
         let findings = scenario(situation).drift().findings;

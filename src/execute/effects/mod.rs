@@ -50,8 +50,7 @@ use crate::execute::interfaces::event::Event;
 use crate::journal::{Detail, Effect, EffectResult};
 use crate::plan::model::{HandOver, MemberAction, Operation, Plan, Step, StepId, Work};
 use crate::runtime::{PreflightOutcome, PreparedSwap};
-use crate::state::stamp_of;
-use crate::units::{Bytes, Hinted, MemberName, Version, one_line};
+use crate::units::{Bytes, Hinted, MemberName, Timestamp, Version, one_line};
 
 /// Performs effects. It keeps state between them only to speed up later ones, so a resumed run does not need it.
 pub struct Performer<'a> {
@@ -71,7 +70,7 @@ pub struct Performer<'a> {
     /// The members whose new binary this run has installed, with its version.
     pub(super) swapped: BTreeMap<MemberName, Version>,
     /// When each member was asked to stop. The cluster continued without it from then on.
-    pub(super) stopped_at: BTreeMap<MemberName, String>,
+    pub(super) stopped_at: BTreeMap<MemberName, Timestamp>,
     logs: Logs,
     early_backup: Option<take_backup::EarlyBackup<'a>>,
 
@@ -267,8 +266,8 @@ impl<'a> Performer<'a> {
         Ok(())
     }
 
-    pub(super) fn timestamp(&self) -> String {
-        stamp_of(self.world.clock.wall().into())
+    pub(super) fn timestamp(&self) -> Timestamp {
+        self.world.clock.wall().into()
     }
 
     pub(super) fn notice(&self, text: String) {

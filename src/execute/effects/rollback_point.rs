@@ -188,6 +188,6 @@ fn request(performer: &Performer<'_>, action: &MemberAction) -> CopyRequest {
         member_id: basis.members.get(&action.member).and_then(|member| member.member_id),
         listed: basis.member_list.iter().map(|listed| listed.id).collect(),
         peer_urls: listed.map(|listed| listed.peer_urls.clone()).unwrap_or_default(),
-        taken_at: performer.stopped_at.get(&action.member).cloned().unwrap_or_else(|| performer.timestamp()),
+        taken_at: performer.stopped_at.get(&action.member).copied().unwrap_or_else(|| performer.timestamp()),
     }
 }

@@ -6,7 +6,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
-use time::OffsetDateTime;
 
 use crate::backup::{
     Assembled, Assembly, ExamineBy, Examined, LiveMember, Occasion, Progress, Repository, Request, Source, Tools,
@@ -22,7 +21,7 @@ use crate::plan::base::layout;
 use crate::plan::model::{BackupAction, InstallAction, Plan, RestoreAction};
 use crate::runtime::installation::MemberInstallation;
 use crate::spec::model::Verify;
-use crate::units::{ClusterId, Hinted, MemberId, MemberName, Version};
+use crate::units::{ClusterId, Hinted, MemberId, MemberName, Timestamp, Version};
 
 /// For finding a follower to compare a backup with. After that, the backup's source is used.
 const FOLLOWER_DEADLINE: Duration = Duration::from_secs(2);
@@ -173,7 +172,7 @@ async fn take_and_verify(
             listens_on: listens_on(world, &action.tools),
             login: declared_login(&world.cluster).or_else(|| member.client.login().cloned()),
         },
-        now: OffsetDateTime::now_utc(),
+        now: Timestamp::now(),
         progress,
     };
     let (follower, recorded) = tokio::join!(

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use time::OffsetDateTime;
 
 use super::issuing::Issued;
 use crate::etcd::{Handshake, TlsAccess, handshake};
@@ -15,7 +14,7 @@ use crate::observe::tls_files;
 use crate::pki::{Authority, Certificate, to_pem};
 use crate::plan::model::{CertificateAction, CertificateChange, CertificateFile, Certification, CreateAction};
 use crate::runtime::{PemTarget, read_certificates, write_certificates, write_key};
-use crate::units::MemberName;
+use crate::units::{MemberName, Timestamp};
 
 /// How often a port that does not complete a handshake is tried, and the pause between the attempts.
 const MAX_HANDSHAKES: u32 = 5;
@@ -31,7 +30,7 @@ impl Certificates for World {
             let target = PemTarget { path: &file.path, run, account: None };
             let side = self.side_of(action, file)?;
             let authority = side.authority(authorities);
-            let identity = side.identity(authorities, client.tls(), OffsetDateTime::now_utc());
+            let identity = side.identity(authorities, client.tls(), Timestamp::now());
             match action.change {
                 CertificateChange::Trust => {
                     write_certificates(host, target, &to_pem(&self.bundle(authority, file).await?)).await?;

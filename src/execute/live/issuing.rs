@@ -1,7 +1,5 @@
 //! Obtains the certificates that a run installs. Nothing here changes a host.
 
-use time::OffsetDateTime;
-
 use super::certificates::failure;
 use super::signing::sign;
 use crate::diff::certificates::tls_hosts;
@@ -17,7 +15,7 @@ use crate::plan::model::{
     Action, CertificateChange, CertificateFile, Certification, CreateAction, MembershipChange, Plan,
 };
 use crate::runtime::{layout, read_key};
-use crate::units::{MemberName, absolute};
+use crate::units::{MemberName, Timestamp, absolute};
 
 /// Local tools and etcd's own gRPC gateway connect by these.
 const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
@@ -275,7 +273,7 @@ async fn renew(
             let request = SigningRequest::renewal(old, key, hosts)?;
             Ok(sign(authority, &request).await?.certificate)
         }
-        _ => authority.renew(old, hosts, OffsetDateTime::now_utc()),
+        _ => authority.renew(old, hosts, Timestamp::now()),
     }
 }
 

@@ -51,7 +51,7 @@ use crate::runtime::data_move::MoveSite;
 use crate::runtime::{Site, member_runtime};
 use crate::spec::model::Toggle;
 use crate::state::{JournalFile, Run, StateError, new_id};
-use crate::units::{Hinted, MemberId, MemberName, Revision};
+use crate::units::{Hinted, MemberId, MemberName, Revision, Timestamp};
 
 /// The user and host that execute the run, for the journal.
 #[derive(Debug, Clone)]
@@ -260,7 +260,7 @@ impl World {
         let options = ObserveOptions {
             knowledge: &self.knowledge,
             seen_files: &FileCache::default(),
-            now: time::OffsetDateTime::now_utc(),
+            now: Timestamp::now(),
             nonce: new_id(),
             probe_deadline: Duration::from_secs(30),
             etcd_deadline: Duration::from_secs(1),

@@ -161,5 +161,5 @@ impl IdentityRecord {
 }
 
 fn later_than(latest: Option<Timestamp>, now: Timestamp) -> Timestamp {
-    latest.map_or(now, |latest| Timestamp(latest.0.saturating_add(1)).max(now))
+    latest.map_or(now, |latest| latest.next_millisecond().max(now))
 }

@@ -334,7 +334,7 @@ impl IdentityRecord {
 
     /// Begins a history that sorts after the current one, even if this machine's clock is behind.
     pub fn begin_history(&mut self, now: Timestamp) {
-        let after_current = self.history_started_at.map(|began| Timestamp(began.0.saturating_add(1)));
+        let after_current = self.history_started_at.map(|began| began.next_millisecond());
         self.history_started_at = Some(now).max(after_current);
         self.position = None;
         self.loss = None;

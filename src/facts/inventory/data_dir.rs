@@ -9,7 +9,7 @@ use super::{Device, FreeSpace};
 use crate::facts::identity::HostMarker;
 use crate::facts::inventory::Observed;
 use crate::facts::raft::RaftMembers;
-use crate::units::{Bytes, ClusterId, MemberId, MemberName, Minor, RaftIndex, Version, is_below};
+use crate::units::{Bytes, ClusterId, MemberId, MemberName, Minor, RaftIndex, Timestamp, Version, is_below};
 
 /// The placeholder for a file system's type if its free space could not be observed.
 pub const UNKNOWN_FILE_SYSTEM: &str = "unknown";
@@ -135,7 +135,7 @@ pub struct RollbackPointFacts {
     /// The version that the member ran until then.
     pub version: Version,
     /// When the copy was taken, as RFC 3339 in UTC.
-    pub taken_at: String,
+    pub taken_at: Timestamp,
     /// The member's last observed raft index before it was stopped.
     pub raft_index: Option<RaftIndex>,
     /// The cluster that the member belonged to. A restore changes this ID.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{ContainerFacts, DataDirFacts, Device};
 use crate::facts::settings::SettingsFile;
-use crate::units::{Bytes, MemberName, Sha256, Version};
+use crate::units::{Bytes, MemberName, Sha256, Timestamp, Version};
 
 /// The declared member on its host.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -204,9 +204,8 @@ pub struct CertificateFacts {
     /// The digest of the certificate and key files. Only used to detect changes.
     pub sha256: Option<Sha256>,
     pub subject: String,
-    /// The start of the validity period, as RFC 3339.
-    pub not_before: String,
-    pub not_after: String,
+    /// `None` if the file has no certificate.
+    pub validity: Option<Validity>,
     /// Whether the certificate was valid at the time of the observation.
     pub valid_now: bool,
     pub dns_names: Vec<String>,
@@ -217,4 +216,17 @@ pub struct CertificateFacts {
     /// to. Only checked for the peer certificate, if it does not list the address itself and the version is about to
     /// change.
     pub not_found_by: Vec<MemberName>,
+}
+
+/// The first and the last moment at which a certificate is valid.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Validity {
+    pub not_before: Timestamp,
+    pub not_after: Timestamp,
+}
+
+impl Validity {
+    pub fn includes(self, time: Timestamp) -> bool {
+        (self.not_before..=self.not_after).contains(&time)
+    }
 }

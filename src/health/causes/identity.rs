@@ -8,7 +8,7 @@ use crate::facts::urls::host_of;
 use crate::health::causes::RepairCommand;
 use crate::health::identity::checks::{self, describe_branch_history, describe_conflict, describe_loss};
 use crate::health::member_list::newest;
-use crate::units::{ClusterId, MemberName, quorate, whole_second};
+use crate::units::{ClusterId, MemberName, quorate};
 
 /// It is the only cause, because all else that was observed is about the wrong cluster.
 pub(super) fn wrong_cluster(input: &DiagnosisInput<'_>) -> Option<Cause> {
@@ -97,7 +97,7 @@ pub(super) fn restore(input: &DiagnosisInput<'_>) -> Cure {
     let has_database = |view: &MemberView| view.data_dir().is_some_and(|data| data.db_size.is_some() && !data.is_blank);
     match backup {
         Some(KnownBackup { id, taken_at, .. }) => {
-            let risk = format!("Writes after {} are lost.", whole_second(&taken_at.to_string()));
+            let risk = format!("Writes after {} are lost.", taken_at.whole_second());
             Cure::of([CureStep::command(quorate!("restore", id))]).risk(risk)
         }
         None if has_no_backup && input.inventory.members.iter().any(has_database) => {

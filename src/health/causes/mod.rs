@@ -34,13 +34,12 @@ pub(crate) use comparison::healthy_profile;
 pub(crate) use cure::{Cure, CureAction, CureStep, RepairCommand};
 pub(crate) use history::{FailedCommand, LeftByRun, RunHistory, situation};
 pub(crate) use symptom::cause_of;
-use time::OffsetDateTime;
 
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::knowledge::Knowledge;
 use crate::spec::model::Cluster;
-use crate::units::{ClusterId, MemberName};
+use crate::units::{ClusterId, MemberName, Timestamp};
 pub(crate) use crate::units::{HostAction, SpecEdit};
 
 #[derive(Clone, Copy)]
@@ -54,7 +53,7 @@ pub(crate) struct DiagnosisInput<'a> {
     /// The ID that the members last agreed on.
     pub last_cluster_id: Option<ClusterId>,
     pub history: &'a RunHistory,
-    pub now: OffsetDateTime,
+    pub now: Timestamp,
 }
 
 /// Returns the causes in the order in which to cure them.

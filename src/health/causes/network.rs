@@ -1,8 +1,5 @@
 //! Causes between members that run: certificates, broken links, and repeated elections.
 
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
-
 use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, names};
 use crate::erased::Order as _;
 use crate::facts::inventory::CertificateFacts;
@@ -10,17 +7,17 @@ use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::certificates::{self, Mismatch};
 use crate::health::{elections, links};
 use crate::knowledge::Crash;
-use crate::units::{MemberName, quorate};
+use crate::units::{MemberName, Timestamp, quorate};
 
 pub(super) fn expired_certificates(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let has_expired = |it: &&CertificateFacts| {
-        let is_past = OffsetDateTime::parse(&it.not_after, &Rfc3339).is_ok_and(|end| end < input.now);
+        let is_past = it.validity.is_some_and(|validity| validity.not_after < input.now);
         !it.valid_now && is_past && it.option.ends_with("cert-file")
     };
     let expired = survey.members.iter().filter_map(|member| {
         let certificate = member.facts()?.certificates.iter().find(has_expired)?;
         let name = &member.view.name;
-        Some((name.clone(), format!("{name}: {} expired at {}", certificate.path, certificate.not_after)))
+        Some((name.clone(), format!("{name}: {} expired at {}", certificate.path, certificate.validity?.not_after)))
     });
     let (members, evidence): (Vec<_>, Vec<_>) = expired.unzip();
     if members.is_empty() {
@@ -144,7 +141,7 @@ fn local_listener(name: &MemberName) -> Cause {
         .affecting_others(true)
 }
 
-pub(super) fn repeated_elections(survey: &Survey<'_>, now: OffsetDateTime) -> Option<Cause> {
+pub(super) fn repeated_elections(survey: &Survey<'_>, now: Timestamp) -> Option<Cause> {
     let evidence = elections::leader_stable(survey, now).ok()?.pop()?.observed;
     let doctor = Cure::of([CureStep::command(quorate!("doctor", "-for=1m"))]).when("to measure the disks and links");
     let Some(elections::SlowMember { name: culprit, evidence: why }) =

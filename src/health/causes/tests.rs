@@ -9,9 +9,6 @@ mod votes;
 
 use std::sync::Arc;
 
-use time::OffsetDateTime;
-use time::macros::datetime;
-
 use super::cure::CureAction;
 use super::{Cause, CauseKind as Kind, DiagnosisInput, diagnose};
 use crate::drift::status::Status;
@@ -21,10 +18,11 @@ use crate::knowledge::Crash;
 use crate::plan::base::cures::advise_refusals;
 use crate::plan::model::ReplacementPhase;
 use crate::plan::tests::builders::*;
-use crate::units::{Bytes, Histogram, MemberId, Revision};
+use crate::units::timestamp::time;
+use crate::units::{Bytes, Histogram, MemberId, Revision, Timestamp};
 use crate::view::{Style, status_text};
 
-pub(crate) const NOW: OffsetDateTime = datetime!(2026-01-02 03:04:05 UTC);
+pub(crate) const NOW: Timestamp = Timestamp::from_utc(jiff::civil::datetime(2026, 1, 2, 3, 4, 5, 0));
 
 const REPLACE_OR_REMOVE: &str = "apply -replace=m1 | SetState, apply";
 
@@ -54,7 +52,7 @@ impl Situation {
     pub(crate) fn metrics(self, member: &str, change: impl FnOnce(&mut Metrics)) -> Self {
         self.etcd(member, |etcd| {
             let peers = etcd.members.iter().map(|listed| listed.id).filter(|id| *id != etcd.member_id).collect();
-            let started_at = Some(NOW.unix_timestamp().unsigned_abs() - 600);
+            let started_at = Some(NOW.unix_seconds().unsigned_abs() - 600);
             let fresh = || Metrics { started_at, active_peers: [(etcd.member_id, peers)].into(), ..Metrics::default() };
             let mut metrics =
                 etcd.metrics.as_deref().filter(|it| it.started_at.is_some()).cloned().unwrap_or_else(fresh);
@@ -290,7 +288,7 @@ fn states_that_a_command_or_a_block_cures() {
     let expired = cluster().without_leader().every_facts(|facts| {
         let mut certificate = certificate("peer-cert-file", &[]);
         certificate.valid_now = false;
-        certificate.not_after = "2025-12-31T00:00:00Z".to_owned();
+        certificate.validity.as_mut().unwrap().not_after = time("2025-12-31T00:00:00Z");
         facts.certificates = vec![certificate];
     });
     assert_causes(&expired, &[(Kind::CertificateExpired, "AddCertificates, apply | FixCertificates")]);

@@ -11,7 +11,7 @@ use crate::health::cluster::is_without_data;
 use crate::health::{Judged, NotMade, one};
 use crate::spec::listed;
 use crate::spec::model::Cluster;
-use crate::units::{ClusterName, Problem, whole_second};
+use crate::units::{ClusterName, Problem};
 
 pub(crate) fn identity(cluster: &Cluster, survey: &Survey<'_>, found: &Identification) -> Judged {
     match &found.identity {
@@ -64,7 +64,7 @@ pub(crate) fn describe_branch(record: &IdentityRecord) -> String {
 
 /// Like [`describe_branch`], with the times by which the user can choose one.
 pub(crate) fn describe_branch_history(record: &IdentityRecord) -> String {
-    let time = |at: crate::units::Timestamp| whole_second(&at.to_string());
+    let time = |at: crate::units::Timestamp| at.whole_second();
     let began = record.branch_began_at().map(|at| format!("rebuilt at {}", time(at)));
     let served = record.last_served().map(|at| format!("last known to serve at {}", time(at)));
     let times: Vec<String> = began.into_iter().chain(served).collect();
@@ -174,7 +174,7 @@ fn describe_names(names: &BTreeSet<ClusterName>) -> String {
 }
 
 pub(crate) fn describe_loss(recorded: &Position, loss: &Loss) -> String {
-    let time = |at: crate::units::Timestamp| whole_second(&at.to_string());
+    let time = |at: crate::units::Timestamp| at.whole_second();
     let before = match recorded.revision.filter(|revision| revision.0 > 1) {
         Some(revision) => format!("it had revision {revision} at {}", time(recorded.at)),
         None => format!("it had its data at {}", time(recorded.at)),

@@ -9,7 +9,7 @@ use crate::facts::identity::{DataDoubt, ForeignOwner, HostMarker, RunNote};
 use crate::plan::preconditions::identity::{Intent, declared, require};
 use crate::plan::tests::builders::{Situation, empty_hosts, healthy, member_id, name};
 use crate::spec::model::{External, Runtime};
-use crate::units::{ClusterId, RaftIndex};
+use crate::units::{ClusterId, RaftIndex, Timestamp};
 
 const PROD: ClusterId = ClusterId(0xc0ff_ee00);
 const OTHER: ClusterId = ClusterId(0xbad);
@@ -28,7 +28,7 @@ struct Sources {
 }
 
 fn at(seconds: u64) -> Timestamp {
-    Timestamp(1_800_000_000_000 + seconds * 1000)
+    Timestamp::from_unix_millis(1_800_000_000_000 + seconds * 1000)
 }
 
 fn keys(value: &str) -> Vec<KeySample> {

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use time::macros::datetime;
 
 use crate::facts::inventory::HostFacts;
 use crate::knowledge::Knowledge;
@@ -14,6 +13,7 @@ use crate::observe::member::{self, Declared, PathKind};
 use crate::observe::probe_output::ProbeOutput;
 use crate::observe::{facts, records};
 use crate::spec::model::{Become, Connection, Member, Ownership, Process, Runtime, Systemd};
+use crate::units::timestamp::time;
 
 /// Builds probe output.
 struct ProbeBuilder(String);
@@ -96,7 +96,7 @@ impl ProbeBuilder {
         let knowledge = Knowledge::embedded().unwrap();
         let declared = Declared { member: &member, runtime, knowledge: &knowledge, settings };
         let setup = member::find(&parsed, &declared);
-        let facts = facts::host_facts(&parsed, &setup, &declared, datetime!(2026-11-21 00:00 UTC));
+        let facts = facts::host_facts(&parsed, &setup, &declared, time("2026-11-21T00:00:00Z"));
         (facts, member::missing_paths(&parsed, &setup, &declared))
     }
 }

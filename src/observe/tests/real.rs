@@ -5,8 +5,6 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use time::OffsetDateTime;
-
 use crate::etcd::testing::{eventually, free_port, release};
 use crate::facts::inventory::{Observed, OptionSource};
 use crate::host::Host;
@@ -18,7 +16,7 @@ use crate::spec::model::{
     Availability, BackupPolicy, Become, ClientAccess, Cluster, Connection, Member, OnFailure, PreReleases, Process,
     RollbackPoints, Rollout, Runtime, SettingsPolicy, Toggle, Verify,
 };
-use crate::units::{Bytes, MemberName, Span, Version};
+use crate::units::{Bytes, MemberName, Span, Timestamp, Version};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -142,7 +140,7 @@ impl Lab {
         ObserveOptions {
             knowledge: &self.knowledge,
             seen_files: &self.seen_files,
-            now: OffsetDateTime::now_utc(),
+            now: Timestamp::now(),
             nonce: "0123456789abcdef".to_owned(),
             // Much longer than an observation takes, because other tests run concurrently.
             probe_deadline: Duration::from_secs(60),
@@ -414,7 +412,7 @@ async fn unreachable_host_is_a_fact() {
     let options = ObserveOptions {
         knowledge: &knowledge,
         seen_files: &FileCache::default(),
-        now: OffsetDateTime::UNIX_EPOCH,
+        now: Timestamp::EPOCH,
         nonce: "n".to_owned(),
         probe_deadline: Duration::from_secs(5),
         etcd_deadline: Duration::from_secs(1),
@@ -422,7 +420,7 @@ async fn unreachable_host_is_a_fact() {
     };
     let hosts = BTreeMap::from([("m1".parse().unwrap(), Err("no route to host".to_owned()))]);
     let observation = observe(&cluster, &hosts, &options).await;
-    assert_eq!(observation.inventory.taken_at, "1970-01-01T00:00:00Z");
+    assert_eq!(observation.inventory.taken_at, Timestamp::EPOCH);
     assert_eq!(observation.inventory.members[0].host.why(), Some("no route to host"));
     assert!(observation.clients.is_empty());
 }

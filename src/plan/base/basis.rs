@@ -20,7 +20,7 @@ pub fn from_inventory(inventory: &Inventory) -> Basis {
         member.client_urls.order();
     }
     Basis {
-        looked_at: inventory.taken_at.clone(),
+        looked_at: Some(inventory.taken_at),
         cluster_id: survey.cluster_id(),
         cluster_version: survey.agreed(|etcd| etcd.cluster_version.as_ref().map(Version::minor)).flatten(),
         member_list,

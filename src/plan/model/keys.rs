@@ -5,7 +5,7 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 
 use crate::formats::kubernetes;
-use crate::units::{MemberName, Revision};
+use crate::units::{MemberName, Revision, Timestamp};
 
 /// The keys that have one of the prefixes or one of the names, or are of one of the Kubernetes namespaces.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -91,7 +91,7 @@ pub struct KeySource {
     /// The argument of `restore` that opens the backup. Null for the cluster's own history.
     pub(crate) backup: Option<String>,
     pub(crate) revision: Revision,
-    pub(crate) taken_at: Option<String>,
+    pub(crate) taken_at: Option<Timestamp>,
 }
 
 /// How the chosen keys of the source compare with the cluster. A plan never holds their values.

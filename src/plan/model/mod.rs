@@ -490,8 +490,8 @@ impl Plan {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Basis {
     /// The time of the observation. It makes each saved plan unique.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub looked_at: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub looked_at: Option<Timestamp>,
     pub cluster_id: Option<ClusterId>,
     /// `None` if etcd has not decided it yet, or the cluster does not exist.
     pub cluster_version: Option<Minor>,

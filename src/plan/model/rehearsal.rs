@@ -6,14 +6,14 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use super::{Action, MembershipChange, Plan, Step};
-use crate::units::{MemberName, Version};
+use crate::units::{MemberName, Timestamp, Version};
 
 /// The result of a rehearsal, in brief.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct RehearsalVerdict {
     /// When the rehearsal started, in RFC 3339.
-    pub at: String,
+    pub at: Timestamp,
     pub from: Version,
     pub to: Version,
     /// Null if it passed.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::facts::inventory::HashKv;
 use crate::knowledge::RestoreMeans;
-use crate::units::{Bytes, ClusterId, ClusterName, MemberName, Minor, Revision, Sha256, Version};
+use crate::units::{Bytes, ClusterId, ClusterName, MemberName, Minor, Revision, Sha256, Timestamp, Version};
 
 /// The backup to restore, and what it contains.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +22,7 @@ pub struct RestoreSource {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_id: Option<ClusterId>,
     /// When the backup was taken, in RFC 3339 format and UTC.
-    pub taken_at: String,
+    pub taken_at: Timestamp,
     /// The member that the backup was taken from. `version` is the version that it ran.
     pub member: MemberName,
     pub version: Version,

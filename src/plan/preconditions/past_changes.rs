@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::units::{MemberName, Revision, Sha256, Version};
+use crate::units::{MemberName, Revision, Sha256, Timestamp, Version};
 
 /// A run that changed the members' version, as recorded in the state directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub struct BackupTaken {
     pub id: String,
     pub dir: String,
     /// When the backup was taken, in RFC 3339 format and UTC.
-    pub taken_at: String,
+    pub taken_at: Timestamp,
     pub revision: Option<Revision>,
 }
 

@@ -12,6 +12,7 @@ pub use crate::plan::testing::*;
 use crate::plan::{Creation, Held, Input};
 use crate::runtime::Templates;
 use crate::spec::model::*;
+use crate::units::timestamp::time;
 use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, RaftTerm, Revision, Sha256, Version};
 use crate::view::{Style, json_line, plan_json, refusals_json, refusals_text, verbose_plan_text};
 
@@ -49,7 +50,7 @@ pub fn with_members(running: &str, count: usize) -> Situation {
             identity: None,
             auth: None,
             cluster: "prod".parse().unwrap(),
-            taken_at: "2026-01-02T03:04:05Z".to_owned(),
+            taken_at: time("2026-01-02T03:04:05Z"),
             members: (1..=count).map(|number| view(number, &listed, running)).collect(),
         },
         releases: vec![pin(running, "amd64")],
@@ -169,8 +170,10 @@ pub fn certificate(option: &str, ip_addresses: &[&str]) -> CertificateFacts {
         problem: None,
         sha256: Some(etcd_digest(option)),
         subject: "CN=etcd".to_owned(),
-        not_before: "2025-01-01T00:00:00Z".to_owned(),
-        not_after: "2027-01-01T00:00:00Z".to_owned(),
+        validity: Some(crate::facts::inventory::Validity {
+            not_before: time("2025-01-01T00:00:00Z"),
+            not_after: time("2027-01-01T00:00:00Z"),
+        }),
         valid_now: true,
         dns_names: Vec::new(),
         ip_addresses: ip_addresses.iter().map(|&ip| ip.to_owned()).collect(),

@@ -279,6 +279,7 @@ fn stopped_cluster_with_two_minors_is_started_unchanged() {
     let oldest = "3.4.23".parse::<crate::units::Version>().unwrap();
     mixed(created(&NAMES, true))
         .host("m2", |host| host.member.as_mut().unwrap().binary.version = Some(oldest))
+        .exiting_at_start()
         .refused("cluster-answers");
 }
 

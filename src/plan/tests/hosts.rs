@@ -8,6 +8,7 @@ use crate::facts::inventory::{Device, FreeSpace, Holds, NextStart, Observed, Pla
 use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::plan::base::basis;
 use crate::spec::model::{Toggle, Verify};
+use crate::units::timestamp::time;
 use crate::units::{Bytes, ClusterId};
 
 fn rung() -> Situation {
@@ -300,7 +301,7 @@ fn an_expired_certificate() {
     let expired = rung().facts("m3", |facts| {
         let mut certificate = certificate("cert-file", &["10.0.0.13"]);
         certificate.valid_now = false;
-        certificate.not_after = "2025-12-31T23:59:59Z".to_owned();
+        certificate.validity.as_mut().unwrap().not_after = time("2025-12-31T23:59:59Z");
         facts.certificates = vec![certificate];
     });
     assert_snapshot!(expired.refused("certificate-valid"));

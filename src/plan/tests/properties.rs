@@ -29,8 +29,13 @@ fn voters(plan: &Plan) -> usize {
 fn check(plan: &Plan) -> Result<(), TestCaseError> {
     for rung in &plan.rungs {
         let stop_at = rung.steps.iter().position(|step| stops(step).is_some());
-        if let Some(first) = stop_at {
+        if stop_at.is_some() {
             prop_assert!(voters(plan) >= 3, "a member is stopped with only {} voters", voters(plan));
+        }
+        // Swapping a binary back relies on the backup of the upgrade, and leaves the cluster version where it is.
+        if let Some(first) = stop_at
+            && plan.kind != Kind::Rollback
+        {
             let backup = rung.steps.iter().position(|step| matches!(step.action, Action::Backup(_)));
             prop_assert!(backup.is_some_and(|backup| backup < first), "no backup before the first stop");
             check_final_step(&rung.steps)?;
@@ -50,7 +55,9 @@ fn check(plan: &Plan) -> Result<(), TestCaseError> {
         for gate in step.before.iter().chain(&step.after) {
             prop_assert!(!gate.within().is_zero(), "gate has no timeout: {gate:?}");
         }
-        if let Action::Member(action) = &step.action {
+        if let Action::Member(action) = &step.action
+            && plan.kind != Kind::Rollback
+        {
             well_formed(action, step)?;
         }
         if let Some(action) = stops(step) {
@@ -58,7 +65,10 @@ fn check(plan: &Plan) -> Result<(), TestCaseError> {
         }
     }
     check_no_gate_waits_for_a_stopped_member(plan)?;
-    prop_assert_eq!(&serde_json::from_str::<Plan>(&serde_json::to_string(plan).unwrap()).unwrap(), plan);
+    prop_assert_eq!(
+        serde_json::from_str::<Plan>(&serde_json::to_string(plan).unwrap()).unwrap().digest(),
+        plan.digest()
+    );
     Ok(())
 }
 

@@ -14,6 +14,7 @@ use crate::plan::model::{
 };
 use crate::plan::{Creation, Input};
 use crate::runtime::Templates;
+use crate::units::timestamp::time;
 use crate::units::{Bytes, Revision, Sha256};
 use crate::view::{Style, refusals_text};
 
@@ -27,7 +28,7 @@ pub(super) fn backup(taken_on: &str) -> RestoreSource {
         path: "/srv/quorate/.quorate/backups/20260101T020304Z-5eed5eed".into(),
         cluster: "prod".parse().unwrap(),
         cluster_id: None,
-        taken_at: "2026-01-01T02:03:04Z".to_owned(),
+        taken_at: time("2026-01-01T02:03:04Z"),
         member: name("m2"),
         proof: Proof::Trial,
         v3: (taken_on >= version("3.0.0")).then(|| SavedV3 {

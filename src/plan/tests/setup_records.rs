@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
-use time::OffsetDateTime;
-
 use super::builders::{healthy, name};
 use crate::facts::setup::{ClusterSetup, FileContent, FileRole, HostFile, MemberSetup};
 use crate::pki::new_ca;
 use crate::plan::commands::rebuild::records::{Secrets, combine};
+use crate::units::Timestamp;
 
 const CA: &str = "/pki/ca.crt";
 const CERTIFICATE: &str = "/pki/server.crt";
@@ -16,7 +15,7 @@ const UNIT: &str = "/etcd.service";
 
 /// Each call makes other certificates.
 fn setup(version: &str) -> MemberSetup {
-    let pair = new_ca("test", Duration::from_secs(60), OffsetDateTime::now_utc()).unwrap();
+    let pair = new_ca("test", Duration::from_secs(60), Timestamp::now()).unwrap();
     let file = |role, path: &str, text: &str| HostFile {
         role,
         path: path.to_owned(),

@@ -17,7 +17,7 @@ use crate::spec::maintenance::{Maintenance, Window};
 use crate::units::Timestamp;
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
-const NOW: Timestamp = Timestamp(1_800_000_000_000);
+const NOW: Timestamp = Timestamp::from_utc(jiff::civil::datetime(2027, 1, 15, 8, 0, 0, 0));
 
 /// A cluster in which the hosts of m2 and m3 ask for a reboot.
 struct Case {
@@ -76,7 +76,7 @@ impl Case {
             recent: &self.recent,
             unfinished_run: None,
             cadence: self.cadence,
-            now: NOW.to_utc(),
+            now: NOW,
         };
         let policy = Maintenance {
             window: self.window.clone(),
@@ -144,7 +144,7 @@ fn an_interrupted_replacement_is_finished_however_late_and_a_failed_one_is_not_r
 #[test]
 fn replacements_in_a_week_have_a_cap() {
     let after = |days: [u32; 2]| Case {
-        replacements: days.map(|days| NOW.minus(days * DAY)).into(),
+        replacements: days.map(|days| NOW - days * DAY).into(),
         ..Case::down("m3", FaultKind::Damaged)
     };
     assert_eq!(after([6, 2]).agenda().hindrances, [Hindrance::TooManyReplacements { member: name("m3") }]);
@@ -189,7 +189,7 @@ fn a_hold_keeps_back_the_members_that_it_covers() {
     let file = || vec![Hold::PauseFile { member: name("m2"), reason: String::new() }];
     assert_eq!(Case { holds: file(), ..Case::healthy() }.due(), "reboot m3");
     assert_eq!(Case { obstacles_of_m2: vec![BootObstacle::ShutdownPending], ..Case::healthy() }.due(), "reboot m3");
-    let reservation = Reservation { member: name("m1"), who: String::new(), until: NOW.plus(DAY) };
+    let reservation = Reservation { member: name("m1"), who: String::new(), until: NOW + DAY };
     assert_eq!(Case { holds: vec![Hold::Reservation(reservation)], ..Case::healthy() }.due(), "");
     let paused_damage = Case { holds: file(), ..Case::down("m2", FaultKind::Damaged) };
     assert_eq!((paused_damage.due().as_str(), paused_damage.agenda().hindrances.len()), ("", 1));

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::{Fixture, digest_of, is_root};
 use crate::runtime::*;
+use crate::units::timestamp::time;
 use crate::units::{Bytes, ClusterId, MemberId, RaftIndex, Sha256, Version};
 
 const DEADLINE: Duration = Duration::from_secs(60);
@@ -21,7 +22,7 @@ fn request() -> CopyRequest {
         member_id: Some(MemberId(0xa1)),
         listed: [MemberId(0xa1), MemberId(0xa2)].into(),
         peer_urls: Vec::new(),
-        taken_at: "2026-01-02T03:04:05Z".into(),
+        taken_at: time("2026-01-02T03:04:05Z"),
     }
 }
 

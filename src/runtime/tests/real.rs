@@ -10,6 +10,7 @@ use crate::etcd::testing::free_port;
 use crate::runtime::*;
 use crate::spec::model::Runtime;
 use crate::units::Version;
+use crate::units::timestamp::time;
 
 const LONG: Duration = Duration::from_secs(30);
 
@@ -136,7 +137,7 @@ fn request(version: &Version) -> CopyRequest {
         member_id: None,
         listed: Default::default(),
         peer_urls: Vec::new(),
-        taken_at: "2026-01-02T03:04:05Z".into(),
+        taken_at: time("2026-01-02T03:04:05Z"),
     }
 }
 

@@ -14,6 +14,7 @@ use crate::host::{Command, Host};
 use crate::runtime::*;
 use crate::spec::model::{Become, Connection, Ownership, Runtime, Ssh, Systemd};
 use crate::units::Span;
+use crate::units::timestamp::time;
 
 const LONG: Duration = Duration::from_secs(30);
 
@@ -190,7 +191,7 @@ async fn a_member_is_created_upgraded_and_rolled_back_under_systemd() {
         member_id: None,
         listed: Default::default(),
         peer_urls: Vec::new(),
-        taken_at: "2026-01-02T03:04:05Z".into(),
+        taken_at: time("2026-01-02T03:04:05Z"),
     };
     let error = copy_data_dir(host, &site, &request, LONG, &|_| {}).await.unwrap_err();
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::Busy, .. }), "{error}");

@@ -14,7 +14,7 @@ use crate::plan::model::Plan;
 use crate::plan::preconditions::identity::Intent;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
-use crate::units::{Bytes, ClusterName, MemberName, Revision, Version, quorate};
+use crate::units::{Bytes, ClusterName, MemberName, Revision, Timestamp, Version, quorate};
 
 /// A summary of a backup's manifest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -23,7 +23,7 @@ pub struct BackupSummary {
     pub id: String,
     pub cluster: ClusterName,
     /// When the backup was taken, in RFC 3339.
-    pub taken_at: String,
+    pub taken_at: Timestamp,
     pub member: MemberName,
     pub version: Version,
     /// The revision of the v3 snapshot, if there is one.

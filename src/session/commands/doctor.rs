@@ -4,8 +4,6 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::time::Instant;
 
-use time::OffsetDateTime;
-
 use crate::backup::BackupError;
 use crate::doctor::{self, ClockOffset, DoctorReport, Keys};
 use crate::drift;
@@ -22,7 +20,7 @@ use crate::session::base::error::SessionError;
 use crate::session::observation::observe::{Live, PROBE_DEADLINE, Scope};
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{DriftPolicy, Toggle};
-use crate::units::{Hinted, MemberName, Revision, Span};
+use crate::units::{Hinted, MemberName, Revision, Span, Timestamp};
 
 impl Session {
     /// Reads the keys from `backup` if one is named, and otherwise from a member.
@@ -70,7 +68,7 @@ impl Session {
             window,
             clocks: &clocks,
             newest_backup: super::drift::newest_backup(before).map_err(|error| error.observed),
-            now: OffsetDateTime::now_utc(),
+            now: Timestamp::now(),
         };
         let report = doctor::examine(&input, self.status_of(&after.inventory), keys);
         live.close().await;
@@ -155,7 +153,7 @@ async fn clocks(live: &Live) -> BTreeMap<MemberName, ClockOffset> {
 
 /// The host read its clock at some point during the round trip.
 async fn clock(host: &Host) -> Option<ClockOffset> {
-    let now_ms = || i64::try_from(OffsetDateTime::now_utc().unix_timestamp_nanos() / 1_000_000).ok();
+    let now_ms = || i64::try_from(Timestamp::now().unix_millis()).ok();
     let sent = now_ms()?;
     let output = host.run(&Command::new("date", &["+%s %N"]).deadline(PROBE_DEADLINE.duration())).await.ok()?;
     let half = (now_ms()? - sent).max(0) / 2;

@@ -3,8 +3,6 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use time::OffsetDateTime;
-
 use crate::artifact::{Platform, in_cache};
 use crate::backup::log::LogError;
 use crate::drift::status::{self, Status};
@@ -27,7 +25,7 @@ use crate::session::stored::records::changing_runs;
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Connection, Toggle};
 use crate::state::StoredRun;
-use crate::units::{Fix, Hinted, MemberName, Problem, Span, Timestamp, whole_second};
+use crate::units::{Fix, Hinted, MemberName, Problem, Span, Timestamp};
 
 /// Long enough for an election, or a member's shutdown, to finish.
 pub(in crate::session) const RECHECK_DELAY: Duration = Duration::from_secs(2);
@@ -104,7 +102,7 @@ impl Session {
 
     fn status_with(&self, inventory: &Inventory, revise: drift::ReviseAdvice<'_>) -> Status {
         let knowledge = &self.modules.knowledge;
-        let now = OffsetDateTime::now_utc();
+        let now = Timestamp::now();
         let mut status = status::with_baseline(
             &self.cluster,
             &self.drift,
@@ -211,7 +209,7 @@ impl Session {
             knowledge: &self.modules.knowledge,
             releases: &releases,
             memory: &memory,
-            now: OffsetDateTime::now_utc(),
+            now: Timestamp::now(),
         };
         let mut drift = drift::find(
             &input,
@@ -304,7 +302,7 @@ impl Session {
             Err(error) => (Some(Err(error.observed)), None),
             Ok(log) if log.catalog.is_empty() => (None, None),
             Ok(log) => {
-                let until = log.until().map(Timestamp::to_utc).ok_or_else(|| LogError::NoLog.to_string());
+                let until = log.until().ok_or_else(|| LogError::NoLog.to_string());
                 (Some(until), Some(log.damage(Timestamp::now())))
             }
         };
@@ -337,8 +335,7 @@ pub(in crate::session) fn newest_backup(inventory: &Inventory) -> Result<Option<
         return Err(error.clone());
     }
     let newest = found.own_backups().next_back();
-    Ok(newest
-        .map(|backup| NewestBackup { id: backup.id.clone(), taken_at: whole_second(&backup.taken_at.to_string()) }))
+    Ok(newest.map(|backup| NewestBackup { id: backup.id.clone(), taken_at: backup.taken_at.whole_second() }))
 }
 
 fn is_routine(plan: &Plan) -> bool {

@@ -13,7 +13,7 @@ use crate::plan::commands::restore::quota;
 use crate::plan::preconditions::origin;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
-use crate::units::{Bytes, Revision, Sha256};
+use crate::units::{Bytes, Revision, Sha256, Timestamp};
 
 /// A snapshot file that was written.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -24,7 +24,7 @@ pub(crate) struct Exported {
     pub source: String,
     pub revision: Revision,
     /// When the backup was taken, or the last revision was recorded, in RFC 3339.
-    pub taken_at: String,
+    pub taken_at: Timestamp,
     pub size: Bytes,
     /// Of the whole file.
     pub sha256: Sha256,
@@ -79,7 +79,7 @@ impl Session {
             path: to.to_owned(),
             source: manifest.id.clone(),
             revision: v3.revision,
-            taken_at: manifest.taken_at.clone(),
+            taken_at: manifest.taken_at,
             size: snapshot.size,
             sha256: snapshot.sha256,
             kubernetes,

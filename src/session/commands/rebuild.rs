@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use time::OffsetDateTime;
-
 use crate::backup::{Examined, Opened, Repository};
 use crate::erased::CollectMap as _;
 use crate::execute::{ExecuteError, sign};
@@ -29,7 +27,7 @@ use crate::session::base::error::SessionError;
 use crate::session::change::setup_records::StoredSetup;
 use crate::session::observation::observe::{Live, run_on_hosts};
 use crate::spec::model::{Certificates, Member, Pem};
-use crate::units::{Hinted, MemberName, Revision};
+use crate::units::{Hinted, MemberName, Revision, Timestamp};
 
 /// The installations, and what their preparation has found.
 pub(in crate::session) struct Rebuild {
@@ -71,7 +69,7 @@ impl Session {
             has_declared_ca: declared.is_some(),
             authorities: declared,
             is_copy: owner.is_copy_source,
-            now: OffsetDateTime::now_utc(),
+            now: Timestamp::now(),
         };
         let mut installations = rebuild::prepare(&input, &mut findings);
         if matches!(authorities, Some(Err(_))) {
@@ -209,7 +207,7 @@ impl Session {
             begin: Begin::GoOn,
             packed: &|_| false,
         };
-        let mut outlook = outlook::of(&from, &recorded, OffsetDateTime::now_utc());
+        let mut outlook = outlook::of(&from, &recorded, Timestamp::now());
         if needs_token && !recorded.values().any(|member| member.has_server_token()) {
             outlook.kept_elsewhere.push(outlook::token_of_clients());
         }
@@ -241,8 +239,8 @@ async fn reissue_all(
             let authority = match (&reissue.signer, declared) {
                 (Signer::Recorded { member, path, key_path }, _) => {
                     let text = |path| recorded[member].file(path).and_then(HostFile::text).unwrap_or_default();
-                    let validity = (reissue.old.not_after - reissue.old.not_before).unsigned_abs();
-                    own = Authority::new((text(path), text(key_path)), &[], validity, OffsetDateTime::now_utc())
+                    let validity = reissue.old.not_after.since(reissue.old.not_before);
+                    own = Authority::new((text(path), text(key_path)), &[], validity, Timestamp::now())
                         .map_err(failure)?;
                     &own
                 }
@@ -292,7 +290,7 @@ fn add_auto_tls_certificate(member: &MemberName, setup: &mut MemberSetup) -> Res
         path: data_dir.path.clone(),
         problem: error.to_string(),
     };
-    let pair = new_ca("etcd", VALIDITY, OffsetDateTime::now_utc()).map_err(failure)?;
+    let pair = new_ca("etcd", VALIDITY, Timestamp::now()).map_err(failure)?;
     for (role, name, mode, text) in [
         (FileRole::Directory, "", "700", String::new()),
         (FileRole::Directory, "/client", "700", String::new()),

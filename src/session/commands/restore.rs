@@ -383,7 +383,7 @@ impl Session {
             path: opened.kept.path.clone(),
             cluster: manifest.cluster.clone(),
             cluster_id: Some(manifest.cluster_id),
-            taken_at: manifest.taken_at.clone(),
+            taken_at: manifest.taken_at,
             member: manifest.member.clone(),
             version: manifest.server_version.clone(),
             proof,

@@ -174,7 +174,7 @@ impl Session {
         // An ID only resolves in the spec's backup directory.
         let is_own = *path == self.cluster.backup.dir.join(&manifest.id);
         let backup = Some(if is_own { manifest.id.clone() } else { path.display().to_string() });
-        let taken_at = if opened.is_snapshot_file() { None } else { Some(manifest.taken_at.clone()) };
+        let taken_at = if opened.is_snapshot_file() { None } else { Some(manifest.taken_at) };
         Ok(Wanted {
             keys: by_key(records),
             source: KeySource { backup, revision: revisions.current, taken_at },

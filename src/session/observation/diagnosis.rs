@@ -1,7 +1,5 @@
 //! Gives refused plans and failed runs the advice of the diagnosis.
 
-use time::OffsetDateTime;
-
 use super::observe::{Live, run_on_hosts};
 use crate::facts::inventory::Inventory;
 use crate::health::causes::{self, Cause, RunHistory};
@@ -13,7 +11,7 @@ use crate::plan::rules::PlanRule;
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::session::base::locks::run_under_way;
-use crate::units::Fix;
+use crate::units::{Fix, Timestamp};
 
 impl Session {
     pub(in crate::session) fn diagnose(&self, inventory: &Inventory) -> Vec<Cause> {
@@ -25,7 +23,7 @@ impl Session {
             last_seen: &baseline.last_seen(),
             last_cluster_id: baseline.cluster_id,
             history: &self.run_history(inventory),
-            now: OffsetDateTime::now_utc(),
+            now: Timestamp::now(),
         })
     }
 

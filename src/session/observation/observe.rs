@@ -4,8 +4,6 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
-use time::OffsetDateTime;
-
 use super::connect::{HostLocks, Hosts};
 use super::connector::NeedsFiles;
 use crate::artifact::{Platform, Release};
@@ -31,7 +29,7 @@ use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::spec::model::{Cluster, Connection, Toggle};
 use crate::state::{Holder, new_id};
-use crate::units::{Bytes, MemberName, Span};
+use crate::units::{Bytes, MemberName, Span, Timestamp};
 
 /// The timeouts for each round trip to a host during an observation, and for each etcd request.
 pub(in crate::session) const PROBE_DEADLINE: Span = Span::from_secs(30);
@@ -307,7 +305,7 @@ impl Session {
         ObserveOptions {
             knowledge: &self.modules.knowledge,
             seen_files,
-            now: OffsetDateTime::now_utc(),
+            now: Timestamp::now(),
             nonce: nonce.to_owned(),
             probe_deadline: PROBE_DEADLINE.duration(),
             etcd_deadline: self.etcd_timeout.duration()

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use time::OffsetDateTime;
-
 use crate::diff::certificates::{KubeadmFiles, Observed};
 use crate::erased::join_all;
 use crate::etcd::{TlsAccess, handshake};
@@ -21,7 +19,7 @@ use crate::session::base::error::SessionError;
 use crate::session::observation::connect::Hosts;
 use crate::session::observation::observe::Live;
 use crate::spec::model::{Certificates, DeclaredCa, Member, Pem, Toggle};
-use crate::units::{Age, MemberName};
+use crate::units::{Age, MemberName, Timestamp};
 
 impl Session {
     /// Returns `None` if the spec has no `certificates` block. The members in `replace` are left out.
@@ -49,14 +47,7 @@ impl Session {
         let mut identities = live.observation.clients.values().filter_map(|client| client.tls()?.cert_pem.as_deref());
         let declared = if self.cluster.client.cert.is_some() { identities.next() } else { None };
         let client = declared.map(Certificate::all_in).unwrap_or_default();
-        Ok(Some(Observed {
-            policy: policy.clone(),
-            authorities,
-            files,
-            kubeadm,
-            client,
-            now: OffsetDateTime::now_utc(),
-        }))
+        Ok(Some(Observed { policy: policy.clone(), authorities, files, kubeadm, client, now: Timestamp::now() }))
     }
 
     pub(in crate::session) async fn authorities(
@@ -85,7 +76,7 @@ impl Session {
             trust.push(self.read_pem(pem, PemKind::Certificate, hosts).await?);
         }
         let validity = validity.duration();
-        let now = OffsetDateTime::now_utc();
+        let now = Timestamp::now();
         let authority = match &declared.ca_key {
             Pem::SignCommand(words) => Authority::with_command(&ca_cert, words.clone(), &trust, validity, now),
             key => Authority::new((&ca_cert, &self.read_pem(key, PemKind::Key, hosts).await?), &trust, validity, now),
@@ -168,7 +159,7 @@ impl Session {
             certificates::check_block(&self.cluster, &observed).map_err(SessionError::Refused)?;
         }
         let authority = &authorities.client;
-        let now = OffsetDateTime::now_utc();
+        let now = Timestamp::now();
         // A new member is reached under an existing member's name, which may be an etcd user.
         let existing = accesses().find_map(|access| {
             Some(KeyAndCertificate { certificate: access.cert_pem.clone()?, key: access.key_pem.clone()? })
@@ -294,7 +285,7 @@ async fn observe_files(
         }
         let Some(listener) = file.listener.as_ref() else { continue };
         if !handshakes.contains_key(listener) {
-            let identity = file.side.identity(authorities, client, OffsetDateTime::now_utc());
+            let identity = file.side.identity(authorities, client, Timestamp::now());
             handshakes.insert(listener.clone(), handshake(host, listener, identity.as_ref()).await);
         }
         file.handshake = handshakes.get(listener).cloned().flatten();

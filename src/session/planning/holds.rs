@@ -26,7 +26,7 @@ impl Session {
     ) -> Result<Pause, SessionError> {
         self.state.check_migrated(&self.cluster.name)?;
         let since = Timestamp::now();
-        let until = duration.map(|duration| since.plus(duration.duration()));
+        let until = duration.map(|duration| since + duration.duration());
         let pause = Pause { member, reason: reason.to_owned(), who: controller().who, since, until };
         self.state.write_record(&self.cluster.name, MaintenanceRecord::Pause(pause.member.as_ref()), &pause)?;
         Ok(pause)
@@ -43,7 +43,7 @@ impl Session {
 
     /// Requires the lock, under which the caller has found no other reservation.
     pub(in crate::session) fn reserve(&self, member: &MemberName, duration: Span) -> Result<Reservation, SessionError> {
-        let until = Timestamp::now().plus(duration.duration());
+        let until = Timestamp::now() + duration.duration();
         let reservation = Reservation { member: member.clone(), who: controller().who, until };
         self.lock.as_ref().ok_or(SessionError::NotLocked)?.check()?;
         self.state.write_record(&self.cluster.name, MaintenanceRecord::Reservation, &reservation)?;

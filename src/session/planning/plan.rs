@@ -213,7 +213,7 @@ impl Session {
             let same = matches!(started, Some(Entry::RunStarted { plan, .. }) if *plan == digest)
                 || run.plan.as_ref().is_ok_and(|plan| {
                     // Under -check-spec, the run has a plan of its own, with the time of the saved plan's observation.
-                    let is_dated = !saved.basis.looked_at.is_empty();
+                    let is_dated = saved.basis.looked_at.is_some();
                     plan.basis == saved.basis && plan.kind == saved.kind && (is_dated || plan.summary == saved.summary)
                 });
             same && has_succeeded(run)

@@ -42,7 +42,7 @@ impl Session {
         }
         self.attach_rehearsal(&mut plan)?;
         // A later apply of the same file is recognized by the time of its observation.
-        plan.basis.looked_at.clone_from(&saved.basis.looked_at);
+        plan.basis.looked_at = saved.basis.looked_at;
         Ok(Planned { plan, live })
     }
 }

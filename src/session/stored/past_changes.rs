@@ -143,6 +143,8 @@ fn backup(line: &Line) -> Option<BackupTaken> {
 mod tests {
     use super::*;
     use crate::journal::JOURNAL_FORMAT;
+    use crate::units::Timestamp;
+    use crate::units::timestamp::time;
     use crate::view::testing::fixtures::upgrade;
 
     /// If the new binary was installed beforehand, the members are only restarted. That still counts as an upgrade.
@@ -159,7 +161,7 @@ mod tests {
         let intent = |operation| Line {
             format: JOURNAL_FORMAT,
             seq: 1,
-            at: String::new(),
+            at: Timestamp::EPOCH,
             entry: Entry::Intent { step, effect: Effect::Operate { member: member.clone(), operation } },
         };
         let last =
@@ -182,9 +184,9 @@ mod tests {
         let line = Line {
             format: JOURNAL_FORMAT,
             seq: 1,
-            at: "2026-01-02T03:04:05.678Z".to_owned(),
+            at: time("2026-01-02T03:04:05.678Z"),
             entry: Entry::Outcome { step, effect: Effect::Backup, result, took_ms: 66_000 },
         };
-        assert_eq!(backup(&line).unwrap().taken_at, "2026-01-02T03:02:59.678Z");
+        assert_eq!(backup(&line).unwrap().taken_at.to_string(), "2026-01-02T03:02:59.678Z");
     }
 }

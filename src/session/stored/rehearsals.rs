@@ -10,7 +10,7 @@ use crate::plan::model::{FailedPhase, PhaseKind, Plan, RehearsalVerdict, Unrehea
 use crate::session::base::context::{Session, state_of_saved};
 use crate::session::base::error::SessionError;
 use crate::state::{REHEARSALS, State, StateError, make_private_dir, write_private};
-use crate::units::{ClusterId, ClusterName, MemberName, Sha256, Version};
+use crate::units::{ClusterId, ClusterName, MemberName, Sha256, Timestamp, Version};
 
 /// A finished rehearsal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,7 +19,7 @@ pub(crate) struct Rehearsal {
     pub id: String,
     pub cluster: ClusterName,
     /// When it started, in RFC 3339.
-    pub at: String,
+    pub at: Timestamp,
     pub passed: bool,
     pub from: Version,
     pub to: Version,

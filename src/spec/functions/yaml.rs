@@ -129,9 +129,8 @@ fn timestamp(text: &str) -> Option<Value> {
     if matches!(part(4), "T" | "t") == part(8).is_empty() {
         return None;
     }
-    let [month, day, hour, minute, second] = [2, 3, 5, 6, 7].map(|index| part(index).parse::<u8>().unwrap_or(0));
-    time::Date::from_calendar_date(part(1).parse().ok()?, month.try_into().ok()?, day).ok()?;
-    time::Time::from_hms(hour, minute, second).ok()?;
+    let [month, day, hour, minute, second] = [2, 3, 5, 6, 7].map(|index| part(index).parse::<i8>().unwrap_or(0));
+    jiff::civil::DateTime::new(part(1).parse().ok()?, month, day, hour, minute, second, 0).ok()?;
     let zone = if matches!(part(8), "" | "+00:00" | "-00:00") { "Z" } else { part(8) };
     Some(format!("{}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}{zone}", part(1)).into())
 }

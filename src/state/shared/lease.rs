@@ -7,13 +7,12 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
 
 use serde::{Deserialize, Serialize};
-use time::OffsetDateTime;
 
 use crate::state::holder::pid_scope;
 use crate::state::store::HeldLock;
 use crate::state::{Holder, LockSeen, StateError, new_id};
 use crate::store::{Bucket, ETag, Object};
-use crate::units::{ClusterName, Span};
+use crate::units::{ClusterName, Span, Timestamp};
 
 const FOLDER: &str = "locks";
 const RELEASED: &[u8] = b"{}\n";
@@ -208,7 +207,7 @@ pub(super) fn take(
 pub(super) fn status(bucket: &Bucket, cluster: &ClusterName) -> Result<LockSeen, StateError> {
     let Some(object) = bucket.get(&key_of(cluster), MAX_BYTES)? else { return Ok(LockSeen::Free) };
     let Some(record) = LeaseRecord::read(&object) else { return Ok(LockSeen::Free) };
-    Ok(match record.remaining(object.modified, OffsetDateTime::now_utc().unix_timestamp()) {
+    Ok(match record.remaining(object.modified, Timestamp::now().unix_seconds()) {
         Some(_) => LockSeen::Held(Some(record.holder)),
         None => LockSeen::Left(record.holder),
     })

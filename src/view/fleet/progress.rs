@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::state::timestamp;
-use crate::units::ClusterName;
+use crate::units::{ClusterName, Timestamp};
 use crate::view::ProgressFormat;
 use crate::view::fleet::Row;
 use crate::view::terminal::area::{Area, Size};
@@ -55,7 +54,7 @@ impl FleetProgress {
             let done = display.done;
             let total = display.total;
             let word = row.outcome.word();
-            display.err.write(&format!("{} {}: {word} ({done}/{total})\n", timestamp(), row.cluster));
+            display.err.write(&format!("{} {}: {word} ({done}/{total})\n", Timestamp::now(), row.cluster));
         }
         display.draw("");
     }

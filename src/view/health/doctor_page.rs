@@ -8,7 +8,7 @@ use super::doctor::{headline, label, summary, usage_name};
 use crate::doctor::{COMMIT, DoctorReport, FSYNC, Latency, Limits, ROUND_TRIP, format_latency};
 use crate::facts::inventory::Usage;
 use crate::health::causes::Cure;
-use crate::units::{MemberName, whole_second};
+use crate::units::MemberName;
 use crate::view::report::render;
 use crate::view::suggested::{self, Line};
 use crate::view::terminal::page::Tone;
@@ -34,7 +34,7 @@ pub(crate) fn doctor_html(report: &DoctorReport) -> Result<String, String> {
     });
     let context = json!({
         "cluster": report.status.cluster,
-        "at": whole_second(&report.status.looked_at),
+        "at": report.status.looked_at.whole_second(),
         "tone": class(tone),
         "headline": text,
         "summary": summary(report),

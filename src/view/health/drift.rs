@@ -3,15 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 use crate::drift::latest::Last;
 use crate::drift::sweep::Checked;
 use crate::drift::{CheckResult, Drift, Finding, Outcome, Severity};
 use crate::health::causes::{Cause, CauseKind};
 use crate::units::escape::escape;
-use crate::units::{Fix, MemberName, whole_second};
+use crate::units::{Fix, MemberName, Timestamp};
 use crate::view::fleet::{self, Row};
 use crate::view::health::causes::write_causes;
 use crate::view::health::exposure;
@@ -118,7 +116,7 @@ pub(in crate::view) fn tally(drift: &Drift) -> String {
         "{}: {}. Checked at {}.",
         count(drift.checks.len(), "check", "checks"),
         parts.join(", "),
-        whole_second(&drift.looked_at)
+        drift.looked_at.whole_second()
     )
 }
 
@@ -218,7 +216,7 @@ fn write_values(page: &mut Page, label: &str, group: &[&Finding], value: impl Fn
 /// Renders one scheduled check for a log: a summary line, and one line per finding.
 pub fn check_log_text(last: &Last, style: Style) -> String {
     let mut page = Page::new(style);
-    let at = last.at.replace_nanosecond(0).unwrap_or(last.at).format(&Rfc3339).unwrap_or_default();
+    let at = last.at.whole_second().to_string();
     let at = &[cell(Tone::Faint, &at, at.len() + 1)];
     match &last.drift {
         Err(trouble) => {
@@ -243,9 +241,9 @@ pub fn check_log_text(last: &Last, style: Style) -> String {
 }
 
 /// Renders one scheduled sweep for a log: the totals, and one line for each cluster that needs attention.
-pub(crate) fn sweep_log_text(rows: &[Row], at: OffsetDateTime, style: Style) -> String {
+pub(crate) fn sweep_log_text(rows: &[Row], at: Timestamp, style: Style) -> String {
     let mut page = Page::new(style);
-    let at = at.replace_nanosecond(0).unwrap_or(at).format(&Rfc3339).unwrap_or_default();
+    let at = at.whole_second().to_string();
     page.row(0, &[cell(Tone::Faint, &at, at.len() + 1)], Tone::Strong, &fleet::tally(rows));
     for row in rows.iter().filter(|row| row.outcome != fleet::ClusterOutcome::NoDrift) {
         page.text(2, row.outcome.tone(), &format!("{}: {}: {}", row.cluster, row.outcome.word(), row.detail));
@@ -315,7 +313,7 @@ pub(in crate::view) fn markdown(text: &str) -> String {
 }
 
 /// Renders a failed check as a single JUnit test case with an error.
-pub fn drift_junit_failed(cluster: &str, why: &str, at: OffsetDateTime) -> String {
+pub fn drift_junit_failed(cluster: &str, why: &str, at: Timestamp) -> String {
     junit(&suite_name(cluster), &[failed_suite(cluster, why, at)])
 }
 
@@ -361,10 +359,10 @@ fn junit(name: &str, suites: &[Suite]) -> String {
     out + "</testsuites>\n"
 }
 
-fn failed_suite(cluster: &str, why: &str, at: OffsetDateTime) -> Suite {
+fn failed_suite(cluster: &str, why: &str, at: Timestamp) -> Suite {
     Suite {
         name: suite_name(cluster),
-        timestamp: xml(&at.format(&Rfc3339).unwrap_or_default()),
+        timestamp: at.to_string(),
         counts: [1, 0, 1, 0],
         cases: format!(
             "    <testcase name=\"look\" classname=\"{}\">\n      <error message=\"{}\"/>\n    </testcase>\n",
@@ -423,7 +421,7 @@ fn suite(drift: &Drift) -> Suite {
             }
         }
     }
-    Suite { name: suite_name(drift.cluster.as_str()), timestamp: xml(&drift.looked_at), counts, cases: out }
+    Suite { name: suite_name(drift.cluster.as_str()), timestamp: drift.looked_at.to_string(), counts, cases: out }
 }
 
 /// Escapes one line for an attribute or an element. Control characters, which XML cannot represent, are made visible.

@@ -3,9 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
-
 use crate::drift::latest::{Counts, Last};
 use crate::drift::sweep::{Checked, LastSweep, Shards};
 use crate::drift::{Drift, Outcome, Severity};
@@ -24,7 +21,7 @@ pub enum Looked<'a> {
 }
 
 /// Renders all metrics of one cluster. `took` is the check's duration, and `at` its end time.
-pub fn drift_metrics(cluster: &str, outcome: Looked<'_>, took: Duration, at: OffsetDateTime) -> String {
+pub fn drift_metrics(cluster: &str, outcome: Looked<'_>, took: Duration, at: Timestamp) -> String {
     let mut page = Metrics::default();
     page.write_check(cluster, outcome, took, at);
     page.finish()
@@ -86,7 +83,7 @@ pub(crate) fn backup_metrics<'a>(clusters: impl Iterator<Item = (&'a ClusterName
     let mut page = Metrics::default();
     for (cluster, it) in clusters {
         page.cluster = label(cluster.as_str());
-        let seconds = |time: Timestamp| time.0 / 1000;
+        let seconds = |time: Timestamp| time.unix_millis() / 1000;
         for (name, help, value) in [
             (
                 "quorate_backup_last_success_seconds",
@@ -176,7 +173,7 @@ pub(crate) fn maintenance_metrics(clusters: &BTreeMap<ClusterName, MaintenanceMe
         page.line(
             "quorate_maintenance_checked_at_seconds",
             "",
-            &metrics.checked_at.map_or(0, |at| at.0 / 1000).to_string(),
+            &metrics.checked_at.map_or(0, Timestamp::unix_seconds).to_string(),
         );
         page.line("quorate_maintenance_blocked", "", &u8::from(metrics.needs_person).to_string());
         page.line("quorate_maintenance_paused", "", &u8::from(metrics.is_paused).to_string());
@@ -223,12 +220,12 @@ impl Metrics {
         self.metrics.into_iter().map(|(_, text)| text).collect()
     }
 
-    fn write_check(&mut self, cluster: &str, outcome: Looked<'_>, took: Duration, at: OffsetDateTime) {
+    fn write_check(&mut self, cluster: &str, outcome: Looked<'_>, took: Duration, at: Timestamp) {
         self.cluster = label(cluster);
         self.head("quorate_drift_up", "Whether the last drift check completed (1) or failed (0).");
         self.line("quorate_drift_up", "", if matches!(outcome, Looked::Seen(_)) { "1" } else { "0" });
         self.head("quorate_drift_looked_at_seconds", "Unix time at which the last drift check ended.");
-        self.line("quorate_drift_looked_at_seconds", "", &at.unix_timestamp().to_string());
+        self.line("quorate_drift_looked_at_seconds", "", &at.unix_seconds().to_string());
         self.head("quorate_drift_look_duration_seconds", "Duration of the last drift check, in seconds.");
         self.line("quorate_drift_look_duration_seconds", "", &format!("{:.3}", took.as_secs_f64()));
         if let Looked::Seen(drift) = outcome {
@@ -281,7 +278,7 @@ impl Metrics {
         self.line("quorate_drift_run_under_way", "", if drift.under_way.is_some() { "1" } else { "0" });
         self.head("quorate_certificate_not_after_seconds", "Unix time at which a member's certificate expires.");
         for end in &drift.certificates {
-            let Some(at) = seconds(&end.not_after) else { continue };
+            let at = end.not_after.unix_seconds();
             let labels = format!(
                 "member=\"{}\",option=\"{}\",path=\"{}\"",
                 label(end.member.as_str()),
@@ -290,7 +287,7 @@ impl Metrics {
             );
             self.line("quorate_certificate_not_after_seconds", &labels, &at.to_string());
         }
-        if let Some(at) = drift.newest_backup.as_deref().and_then(seconds) {
+        if let Some(at) = drift.newest_backup.map(Timestamp::unix_seconds) {
             self.head("quorate_backup_newest_seconds", "Unix time at which the newest backup was taken.");
             self.line("quorate_backup_newest_seconds", "", &at.to_string());
         }
@@ -311,10 +308,6 @@ impl Metrics {
         self.head("quorate_release_end_of_life", "Whether a member's minor version is end-of-life (1) or not (0).");
         self.line("quorate_release_end_of_life", "", if exposure.end_of_life.is_some() { "1" } else { "0" });
     }
-}
-
-fn seconds(timestamp: &str) -> Option<i64> {
-    Some(OffsetDateTime::parse(timestamp, &Rfc3339).ok()?.unix_timestamp())
 }
 
 /// Escapes a label value: hidden characters are made visible, and the format's three special characters are escaped.

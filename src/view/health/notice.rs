@@ -1,8 +1,7 @@
 //! The payloads of change notifications, for a webhook and for Alertmanager.
 
 use serde_json::{Value, json};
-use time::format_description::well_known::Rfc3339;
-use time::{Duration, OffsetDateTime};
+use std::time::Duration;
 
 use crate::drift::change::{Change, Key, Sight};
 use crate::drift::{Drift, Finding, Severity};
@@ -13,7 +12,7 @@ use crate::view::health::drift::{headline, subject};
 use crate::view::output::{Output, Reachability};
 
 /// Renders a change for a webhook. `text` is a one-line summary, in the field that chat services display.
-pub fn change_json(cluster: &str, at: OffsetDateTime, drift: Option<&Drift>, change: &Change) -> Value {
+pub fn change_json(cluster: &str, at: Timestamp, drift: Option<&Drift>, change: &Change) -> Value {
     let (sight, why) = match &change.sight {
         Sight::AsBefore => (Reachability::AsBefore, None),
         Sight::Lost { why } => (Reachability::Lost, Some(why.as_str())),
@@ -21,7 +20,7 @@ pub fn change_json(cluster: &str, at: OffsetDateTime, drift: Option<&Drift>, cha
     };
     Output::DriftChange {
         cluster,
-        at: timestamp(at),
+        at,
         text: line(cluster, drift, change),
         sight,
         why,
@@ -58,12 +57,12 @@ fn line(cluster: &str, drift: Option<&Drift>, change: &Change) -> String {
 pub enum Alert<'a> {
     Finding {
         finding: &'a Finding,
-        since: &'a str,
+        since: Timestamp,
     },
     /// The drift check failed.
     Blind {
         why: &'a str,
-        since: &'a str,
+        since: Timestamp,
     },
 }
 
@@ -71,25 +70,24 @@ pub enum Alert<'a> {
 /// sent again.
 pub fn alerts_json(
     cluster: &str,
-    at: OffsetDateTime,
+    at: Timestamp,
     active: &[Alert<'_>],
     resolved: &[Alert<'_>],
     valid_for: Duration,
 ) -> Value {
-    let until = at.checked_add(valid_for).unwrap_or(at);
+    let until = at + valid_for;
     let active = active.iter().map(|alert| alert_json(cluster, alert, until));
     let resolved = resolved.iter().map(|alert| alert_json(cluster, alert, at));
     Value::Array(active.chain(resolved).collect())
 }
 
-fn alert_json(cluster: &str, alert: &Alert<'_>, until: OffsetDateTime) -> Value {
-    let ends = timestamp(until);
+fn alert_json(cluster: &str, alert: &Alert<'_>, until: Timestamp) -> Value {
     match alert {
         Alert::Blind { why, since } => json!({
             "labels": { "alertname": "QuorateLookFailed", "cluster": cluster, "severity": Severity::Critical.word() },
             "annotations": { "summary": format!("cannot check cluster {cluster}"), "found": why },
             "startsAt": since,
-            "endsAt": ends,
+            "endsAt": until,
         }),
         Alert::Finding { finding, since } => {
             let Key { check, member, subject: detail } = Key::of(finding);
@@ -115,7 +113,7 @@ fn alert_json(cluster: &str, alert: &Alert<'_>, until: OffsetDateTime) -> Value 
                     "todo": finding.todo,
                 },
                 "startsAt": since,
-                "endsAt": ends,
+                "endsAt": until,
             })
         }
     }
@@ -165,9 +163,4 @@ pub(crate) fn job_alert_json(notice: &JobNotice, ends_at: Timestamp) -> Value {
         labels["task"] = json!(task);
     }
     json!({ "labels": labels, "annotations": { "summary": notice.text }, "endsAt": ends_at })
-}
-
-fn timestamp(at: OffsetDateTime) -> String {
-    // Fails only for years after 9999.
-    at.format(&Rfc3339).unwrap_or_default()
 }

@@ -7,8 +7,8 @@ use crate::drift::Check;
 use crate::drift::status::{MemberStatus, Role, Status};
 use crate::facts::inventory::Alarm;
 use crate::health::causes::{Cause, CauseKind};
+use crate::units::Bytes;
 use crate::units::escape::escape;
-use crate::units::{Bytes, whole_second};
 use crate::view::health::causes::write_causes;
 use crate::view::health::drift::{by_reason, unknown_count, write_findings};
 use crate::view::output::Output;
@@ -53,7 +53,7 @@ fn render(status: &Status, verbose: bool, style: Style) -> String {
     }
     if verbose {
         write_row(&mut page, "identity", &status.identity.map(|identity| identity.to_string()).unwrap_or_default());
-        write_row(&mut page, "checked", &whole_second(&status.looked_at));
+        write_row(&mut page, "checked", &status.looked_at.whole_second().to_string());
     }
     for member in &status.members {
         if verbose {

@@ -129,7 +129,7 @@ pub fn choices_json(choices: &Choices) -> Value {
     let restore = choices.restore.as_ref().map(|backup| RestoreOption {
         id: &backup.id,
         dir: &backup.dir,
-        taken_at: &backup.taken_at,
+        taken_at: backup.taken_at,
         revision: backup.revision,
     });
     Output::RollbackChoices {

@@ -147,6 +147,7 @@ mod tests {
     use super::*;
     use crate::journal::{Detail, JOURNAL_FORMAT, Line};
     use crate::plan::model::Step;
+    use crate::units::timestamp::time;
     use crate::view::testing::fixtures::upgrade;
 
     #[test]
@@ -157,7 +158,7 @@ mod tests {
             Again { words: ["quorate", "apply", "-var", "a=1"].map(str::to_owned).to_vec(), untold: Vec::new() };
         let mut words = AbortReport::new(&plan, again);
         let mut record = |entry| {
-            let at = "2026-01-02T03:04:05.678Z".to_owned();
+            let at = time("2026-01-02T03:04:05.678Z");
             words.add(&Event::Journal(Line { format: JOURNAL_FORMAT, seq: 1, at, entry }));
         };
         record(Entry::StepDone { step: steps[0].id, leader: None, waited_ms: 0 });

@@ -2,9 +2,10 @@
 
 use serde::Serialize;
 
+use crate::clock::millis;
 use crate::journal::{Entry, Line};
 use crate::plan::model::{Action, Plan, StepId};
-use crate::units::{ClusterName, Timestamp, whole_second};
+use crate::units::{ClusterName, Timestamp};
 use crate::view::terminal::words::milliseconds;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -29,13 +30,13 @@ impl DrillFigures {
     /// Returns `None` unless the plan starts a copy.
     pub fn of(plan: &Plan) -> Option<Self> {
         let copy = plan.copy.as_ref()?;
-        let newest_write_at = Timestamp::parse(&plan.restored_from()?.taken_at)?;
+        let newest_write_at = plan.restored_from()?.taken_at;
         Some(Self {
             source: copy.source.cluster.clone(),
             started_at: copy.started_at,
             served_after_ms: None,
             newest_write_at,
-            newest_write_age_ms: copy.started_at.0.saturating_sub(newest_write_at.0),
+            newest_write_age_ms: millis(copy.started_at.since(newest_write_at)),
             resumed: copy.is_resumed,
             start: plan.steps().find(|step| matches!(step.action, Action::StartTogether { .. }))?.id,
         })
@@ -43,7 +44,7 @@ impl DrillFigures {
 
     pub fn add_line(&mut self, line: &Line) {
         if matches!(line.entry, Entry::StepDone { step, .. } if step == self.start) {
-            self.served_after_ms = Timestamp::parse(&line.at).map(|at| at.0.saturating_sub(self.started_at.0));
+            self.served_after_ms = Some(millis(line.at.since(self.started_at)));
         }
     }
 
@@ -52,7 +53,7 @@ impl DrillFigures {
         let Some(served_after) = self.served_after_ms.map(milliseconds) else { return Vec::new() };
         let caveat = if self.resumed { ", not counting an earlier attempt" } else { "" };
         let age = milliseconds(self.newest_write_age_ms);
-        let written = whole_second(&self.newest_write_at.to_string());
+        let written = self.newest_write_at.whole_second();
         vec![
             ["served".to_owned(), format!("{served_after} after the command began{caveat}")],
             ["data age".to_owned(), format!("{age}: the copy has every write up to {written}")],

@@ -5,13 +5,11 @@ use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use time::OffsetDateTime;
-
 use crate::execute::event::Event;
 use crate::journal::{Ending, Entry, Line};
 use crate::plan::model::{Plan, StepId};
 use crate::units::escape::escape;
-use crate::units::{Bytes, ClusterName};
+use crate::units::{Bytes, ClusterName, Timestamp};
 use crate::view::again::Again;
 use crate::view::json::json_line;
 use crate::view::output;
@@ -51,7 +49,7 @@ pub enum ProgressFormat {
 /// The source of time, which tests replace to get repeatable output.
 pub struct Clock {
     /// Wall-clock time, for timestamps.
-    pub now: Box<dyn Fn() -> OffsetDateTime + Send + Sync>,
+    pub now: Box<dyn Fn() -> Timestamp + Send + Sync>,
     /// Monotonic time since the reporter was created.
     pub elapsed: Box<dyn Fn() -> Duration + Send + Sync>,
 }
@@ -59,11 +57,7 @@ pub struct Clock {
 impl Clock {
     pub fn system() -> Self {
         let start = Instant::now();
-        Self { now: Box::new(OffsetDateTime::now_utc), elapsed: Box::new(move || start.elapsed()) }
-    }
-
-    fn stamp(&self) -> String {
-        crate::state::stamp_of((self.now)())
+        Self { now: Box::new(Timestamp::now), elapsed: Box::new(move || start.elapsed()) }
     }
 }
 
@@ -257,8 +251,8 @@ impl Reporter {
     /// `message` holds the text of `-verbose` output, and is empty if the event has none.
     fn event_json(&self, event: &Event, narration: &[ProgressLine]) -> serde_json::Value {
         let at = match event {
-            Event::Journal(line) => line.at.clone(),
-            _ => self.clock.stamp(),
+            Event::Journal(line) => line.at,
+            _ => (self.clock.now)(),
         };
         let texts = narration.iter().filter_map(|progress_line| match progress_line {
             ProgressLine::Finished { text, .. } | ProgressLine::Active { text, .. } => Some(text.as_str()),
@@ -285,8 +279,8 @@ impl Reporter {
         event: &Event,
     ) {
         let at = match event {
-            Event::Journal(line) => escape(&line.at),
-            _ => self.clock.stamp(),
+            Event::Journal(line) => line.at.to_string(),
+            _ => (self.clock.now)().to_string(),
         };
         let at = self.cluster.as_ref().map_or(at.clone(), |cluster| format!("{at} {cluster}:"));
         match progress_line {

@@ -10,7 +10,7 @@ use crate::execute::event::{Event, UnexpectedLines};
 use crate::execute::interfaces::availability::{Answers, Measured};
 use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
 use crate::plan::model::{Action, Kind, MembershipOperation, Operation, Plan, PlanKind, StageSubject, StepId};
-use crate::units::{Bytes, Fix, MemberName, RaftIndex, Revision, Version, fix, mention, quorate};
+use crate::units::{Bytes, Fix, MemberName, RaftIndex, Revision, Timestamp, Version, fix, mention, quorate};
 use crate::view::again::Again;
 use crate::view::output::Output;
 use crate::view::plans::actions::describe;
@@ -116,7 +116,7 @@ pub struct BackupMade {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct RollbackPointMade {
     pub member: MemberName,
-    pub at: String,
+    pub at: Timestamp,
     pub path: String,
     pub size: Bytes,
     pub raft_index: Option<RaftIndex>,
@@ -238,7 +238,7 @@ impl RunSummary {
             Entry::Outcome { step, effect, result, took_ms } => {
                 self.add_time(*step, *took_ms);
                 match result {
-                    EffectResult::Done { detail } => self.record_artifact(detail, effect, &line.at),
+                    EffectResult::Done { detail } => self.record_artifact(detail, effect, line.at),
                     EffectResult::Skipped { .. } | EffectResult::AlreadyDone { .. } | EffectResult::LeftOff => {}
                     EffectResult::Refused { reason, .. } => self.record_failure(*step, effect, reason, &[]),
                     EffectResult::Failed { reason, log, .. } => self.record_failure(*step, effect, reason, log),
@@ -265,7 +265,7 @@ impl RunSummary {
         }
     }
 
-    fn record_artifact(&mut self, detail: &Detail, what: &Effect, at: &str) {
+    fn record_artifact(&mut self, detail: &Detail, what: &Effect, at: Timestamp) {
         match (detail, effect(what, None).0) {
             (Detail::Backup { id, dir, size, revision, checks }, _) => self.backups.push(BackupMade {
                 id: id.clone(),
@@ -277,7 +277,7 @@ impl RunSummary {
             (Detail::RollbackPoint { path, size, raft_index }, Some(member)) => {
                 self.rollback_points.push(RollbackPointMade {
                     member: member.clone(),
-                    at: at.to_owned(),
+                    at,
                     path: path.clone(),
                     size: *size,
                     raft_index: *raft_index,

@@ -8,7 +8,7 @@ use crate::session::change_log::LogListing;
 use crate::session::follow::{Break, Due, ServiceEvent, Task};
 use crate::session::search_changes::Searched;
 use crate::units::escape::escape;
-use crate::units::{ClusterName, Timestamp, fix, whole_second};
+use crate::units::{ClusterName, Timestamp, fix};
 use crate::view::again::Again;
 use crate::view::output::Output;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
@@ -89,7 +89,7 @@ fn write_undo(page: &mut Page, undo: &Undo, restore: &Again) {
         Accident::Keys { first, last } if first == last => format!("what revision {first} deleted"),
         Accident::Keys { first, last } => format!("what revisions {first} to {last} deleted"),
         Accident::Namespaces { names } => {
-            let time = undo.began.at.map(|at| format!(" ({})", whole_second(&at.to_string()))).unwrap_or_default();
+            let time = undo.began.at.map(|at| format!(" ({})", at.whole_second())).unwrap_or_default();
             let names = escape(&names.join(", "));
             format!("the namespace {names} as it was before revision {}{time}", undo.began.revision)
         }
@@ -173,7 +173,7 @@ pub(crate) fn service_event_text(cluster: &ClusterName, event: &ServiceEvent, at
         }
     };
     let mut page = Page::new(style);
-    let at = whole_second(&at.to_string());
+    let at = at.whole_second().to_string();
     page.row(0, &[cell(Tone::Faint, &at, at.len() + 1)], tone, &format!("{cluster}: {text}"));
     if let ServiceEvent::Problem { todo, .. } = event {
         todo.iter().for_each(|what| page.row(2, &[cell(Tone::Strong, "Fix:", 5)], Tone::Plain, what));

@@ -4,13 +4,11 @@ use std::time::Duration;
 
 use serde::Serialize;
 use serde_json::Value;
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 use crate::execute::event::{Event, UnexpectedLines};
 use crate::journal::{Ending, Entry, Line, stop_signal};
 use crate::plan::model::{Kind, Plan, PlanKind};
-use crate::units::{Fix, fix, quorate, whole_second};
+use crate::units::{Fix, Timestamp, fix, quorate};
 use crate::view::again::Again;
 use crate::view::output::Output;
 use crate::view::plans::phrases::{effect, effect_name};
@@ -32,9 +30,9 @@ pub struct RunRecord {
     pub on_the_way_to: Option<String>,
     pub who: Option<String>,
     pub controller: Option<String>,
-    pub began: Option<String>,
+    pub began: Option<Timestamp>,
     /// The time of the last journal line.
-    pub last: Option<String>,
+    pub last: Option<Timestamp>,
     pub took_ms: Option<u64>,
     #[serde(flatten)]
     pub state: RunState,
@@ -83,15 +81,18 @@ impl RunRecord {
     }
 
     pub fn new(id: &str, plan: Option<&Plan>, lines: &[Line], is_under_way: bool) -> Self {
-        let first = lines.first().map(|line| line.at.clone());
-        let last = lines.last().map(|line| line.at.clone());
+        let first = lines.first().map(|line| line.at);
+        let last = lines.last().map(|line| line.at);
         let mut record = Self {
             cluster: plan.map(|plan| plan.cluster.to_string()),
             kind: plan.map(|plan| plan.kind),
             from: plan.and_then(|plan| plan.summary.from.as_ref()).map(ToString::to_string),
             to: plan.map(|plan| plan.summary.to.to_string()),
             on_the_way_to: plan.filter(|plan| !plan.later.is_empty()).map(|plan| plan.goal().to_string()),
-            took_ms: first.as_deref().zip(last.as_deref()).and_then(|(first, last)| between(first, last)),
+            took_ms: first
+                .zip(last)
+                .filter(|(first, last)| first <= last)
+                .map(|(first, last)| crate::clock::millis(last.since(first))),
             began: first,
             last,
             state: state(lines, is_under_way),
@@ -192,12 +193,6 @@ fn state(lines: &[Line], is_under_way: bool) -> RunState {
     RunState::Died { in_hand, after_signal: stop_signal(lines).map(str::to_owned) }
 }
 
-/// Returns the milliseconds between two timestamps from the controller's clock.
-fn between(first: &str, last: &str) -> Option<u64> {
-    let at = |text| OffsetDateTime::parse(text, &Rfc3339).ok();
-    Duration::try_from(at(last)? - at(first)?).ok().and_then(|took| u64::try_from(took.as_millis()).ok())
-}
-
 pub(in crate::view) fn describe_state(state: &RunState) -> (Tone, String) {
     match state {
         RunState::Ended { ending: Ending::Succeeded } => (Tone::Good, "succeeded".to_owned()),
@@ -238,7 +233,7 @@ pub fn runs_text(runs: &[RunRecord], style: Style) -> String {
         page.text(0, Tone::Strong, &run.id);
         if let Some(cluster) = &run.cluster {
             let took = match (&run.state, &run.began, run.took_ms) {
-                (RunState::UnderWay, Some(began), _) => format!(", since {}", whole_second(began)),
+                (RunState::UnderWay, Some(began), _) => format!(", since {}", began.whole_second()),
                 (_, _, Some(ms)) => format!(", {}", milliseconds(ms)),
                 _ => String::new(),
             };
@@ -350,13 +345,13 @@ fn write_timeline(page: &mut Page, plan: Option<&Plan>, lines: &[Line]) {
         for progress_line in narrator.narrate(&Event::Journal(line.clone()), Duration::ZERO) {
             match progress_line {
                 ProgressLine::Finished { tone, text, below } => {
-                    page.row(0, &[cell(Tone::Faint, &line.at, TIME)], tone, &text);
+                    page.row(0, &[cell(Tone::Faint, &line.at.to_string(), TIME)], tone, &text);
                     for line in below {
                         page.row(TIME, &[cell(Tone::Faint, "|", 2)], Tone::Plain, &line);
                     }
                 }
                 ProgressLine::Active { pace: Pace::Once, text, .. } => {
-                    page.row(0, &[cell(Tone::Faint, &line.at, TIME)], Tone::Faint, &text);
+                    page.row(0, &[cell(Tone::Faint, &line.at.to_string(), TIME)], Tone::Faint, &text);
                 }
                 ProgressLine::Active { .. } | ProgressLine::Ended(_) => {}
             }

@@ -2,13 +2,12 @@
 
 use serde::Serialize;
 use serde_json::Value;
-use time::OffsetDateTime;
 
 use crate::backup::log::LogCheck;
 use crate::session::BackupSummary;
 use crate::session::change_log::LogListing;
 use crate::state::{Holder, LockSeen};
-use crate::units::{Bytes, one_line};
+use crate::units::{Bytes, Timestamp, one_line};
 use crate::view::output::{LockState, Output};
 use crate::view::records::backups::write_backup;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
@@ -274,7 +273,7 @@ pub fn active_run_text(run: &str, style: Style) -> String {
 }
 
 /// Renders the lock state that `unlock` found.
-pub fn unlock_text(status: &LockSeen, now: OffsetDateTime, style: Style) -> String {
+pub fn unlock_text(status: &LockSeen, now: Timestamp, style: Style) -> String {
     let mut page = Page::new(style);
     match status {
         LockSeen::Free => page.text(0, Tone::Strong, "The state is not locked, so there is nothing to unlock."),
@@ -284,7 +283,7 @@ pub fn unlock_text(status: &LockSeen, now: OffsetDateTime, style: Style) -> Stri
     page.finish()
 }
 
-fn write_holder(page: &mut Page, holder: &Holder, now: OffsetDateTime) {
+fn write_holder(page: &mut Page, holder: &Holder, now: Timestamp) {
     page.text(0, Tone::Strong, "State lock info:");
     let since = holder.held_for(now).map(|held| format!(", {} ago", format_duration(held))).unwrap_or_default();
     let rows = [

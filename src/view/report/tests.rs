@@ -10,6 +10,7 @@ use crate::execute::event::{KnownCause, LogLine};
 use crate::journal::{Detail, EffectResult, Entry, JOURNAL_FORMAT};
 use crate::plan::model::StepId;
 use crate::units::escape::is_hidden;
+use crate::units::timestamp::time;
 use crate::view::testing::hostile::{HOSTILE, hostile_everywhere, inject};
 use crate::view::testing::{fixtures, runs};
 
@@ -387,8 +388,7 @@ fn a_long_journal_is_truncated_with_a_note() {
 fn a_clock_that_jumps_leaves_every_bar_in_its_lane() {
     let mut lines = lines_of(&runs::good());
     let last = lines.len() - 3;
-    lines[4].at = "1999-01-01T00:00:00Z".to_owned();
-    lines[last].at = "2031-01-01T00:00:00Z".to_owned();
-    lines[7].at = "yesterday".to_owned();
+    lines[4].at = time("1999-01-01T00:00:00Z");
+    lines[last].at = time("2031-01-01T00:00:00Z");
     text_of(&page_of(Some(&fixtures::upgrade()), &lines, None));
 }

@@ -6,8 +6,6 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
 
 use crate::erased::Order as _;
 use crate::journal::{EffectResult, Entry, GateStage, Line};
@@ -78,8 +76,7 @@ pub fn timeline(plan: Option<&Plan>, lines: &[Line], took_ms: u64) -> Value {
 }
 
 fn bars(plan: Option<&Plan>, lines: &[Line]) -> Vec<Bar> {
-    let at = |line: &Line| OffsetDateTime::parse(&line.at, &Rfc3339).ok();
-    let Some(first) = lines.iter().find_map(at) else { return Vec::new() };
+    let Some(first) = lines.first().map(|line| line.at) else { return Vec::new() };
     let about = |step: &StepId| plan.and_then(|plan| plan.step(*step)).and_then(|step| step.action.subject()).cloned();
     let mut bars = Vec::new();
     for line in lines {
@@ -119,7 +116,7 @@ fn bars(plan: Option<&Plan>, lines: &[Line]) -> Vec<Bar> {
         if took_ms == 0 && kind != "failed" {
             continue;
         }
-        let since = at(line).map_or(0, |now| u64::try_from((now - first).whole_milliseconds()).unwrap_or(0));
+        let since = crate::clock::millis(line.at.since(first));
         bars.push(Bar { lane, step: *step, what, kind, begin_ms: since.saturating_sub(took_ms), took_ms });
         if bars.len() == MAX_BARS {
             break;

@@ -7,6 +7,7 @@ use crate::plan::model::*;
 use crate::plan::testing::*;
 use crate::runtime::CreateSpec;
 use crate::spec::model::*;
+use crate::units::timestamp::time;
 use crate::units::{Bytes, ClusterId, MemberName, Minor, RaftIndex, Revision, Sha256, Span};
 
 fn minor(text: &str) -> Minor {
@@ -51,7 +52,7 @@ fn basis(versions: [Option<&str>; 3], cluster: Option<&str>) -> Basis {
         data_dir: Some("/var/lib/etcd".to_owned()),
     };
     Basis {
-        looked_at: "2026-01-02T03:04:05Z".to_owned(),
+        looked_at: Some(time("2026-01-02T03:04:05Z")),
         cluster_id: Some(ClusterId(0xc0ffee)),
         cluster_version: cluster.map(minor),
         member_list: member_list(),
@@ -465,7 +466,7 @@ pub fn creation() -> Plan {
         data_dir: None,
     };
     let basis = Basis {
-        looked_at: "2026-01-02T03:04:05Z".to_owned(),
+        looked_at: Some(time("2026-01-02T03:04:05Z")),
         cluster_id: None,
         cluster_version: None,
         member_list: ListedMembers::default(),

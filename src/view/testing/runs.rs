@@ -8,6 +8,7 @@ use crate::journal::*;
 use crate::plan::model::{HandOver, Operation, Plan, StepId};
 use crate::plan::testing::name;
 use crate::spec::model::Probe;
+use crate::units::timestamp::time;
 use crate::units::{Bytes, MemberName, RaftIndex, Revision, Sha256, Span};
 
 /// Builds a journal with one entry per second.
@@ -21,7 +22,7 @@ impl Run {
     fn entry(&mut self, entry: Entry) {
         self.seq += 1;
         let at = format!("2026-01-02T15:{:02}:{:02}Z", 4 + self.seq / 60, self.seq % 60);
-        self.events.push(Event::Journal(Line { format: JOURNAL_FORMAT, seq: self.seq, at, entry }));
+        self.events.push(Event::Journal(Line { format: JOURNAL_FORMAT, seq: self.seq, at: time(&at), entry }));
     }
 
     fn started(&mut self) {

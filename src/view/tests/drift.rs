@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use console::measure_text_width;
 use insta::assert_snapshot;
-use time::OffsetDateTime;
 
 use crate::drift::status::Status;
 use crate::drift::tests::{scenario, status_at};
 use crate::drift::{CertificateEnd, Drift};
 use crate::plan::tests::builders::*;
-use crate::units::{RaftIndex, Span};
+use crate::units::timestamp::time;
+use crate::units::{RaftIndex, Span, Timestamp};
 use crate::view::*;
 use crate::watch::{Counts, Last, Trouble, change};
 
@@ -37,7 +37,7 @@ fn drifted() -> Drift {
 }
 
 fn status_of(situation: &Situation) -> Status {
-    status_at(&situation.cluster, &situation.inventory, &KNOWLEDGE, OffsetDateTime::UNIX_EPOCH)
+    status_at(&situation.cluster, &situation.inventory, &KNOWLEDGE, Timestamp::EPOCH)
 }
 
 fn healthy_status() -> Status {
@@ -74,7 +74,7 @@ fn no_drift() {
 
 #[test]
 fn drift_as_markdown_junit_and_metrics() {
-    let at = OffsetDateTime::from_unix_timestamp(1_767_323_045).unwrap();
+    let at = Timestamp::from_unix_seconds(1_767_323_045);
     let parts = [
         drift_markdown(&drifted()),
         drift_junit(&drifted()),
@@ -97,7 +97,6 @@ fn json_of_status_and_drift() {
 /// Returns a drift result with hostile text in every free-text field.
 fn hostile() -> Drift {
     let mut drift = drifted();
-    drift.looked_at = HOSTILE.to_owned();
     drift.under_way = Some(HOSTILE.to_owned());
     for finding in &mut drift.findings {
         finding.host = Some(HOSTILE.to_owned());
@@ -114,7 +113,7 @@ fn hostile() -> Drift {
         member: name("m1"),
         option: HOSTILE.to_owned(),
         path: HOSTILE.to_owned(),
-        not_after: "2026-02-20T00:00:00Z".to_owned(),
+        not_after: time("2026-02-20T00:00:00Z"),
     });
     drift
 }
@@ -140,7 +139,7 @@ fn hidden_characters_are_escaped() {
         json_line(&drift_json(&drift)),
         drift_markdown(&drift),
         drift_junit(&drift),
-        drift_metrics(HOSTILE, Looked::Seen(&drift), Duration::ZERO, OffsetDateTime::UNIX_EPOCH),
+        drift_metrics(HOSTILE, Looked::Seen(&drift), Duration::ZERO, Timestamp::EPOCH),
     ];
     for text in texts {
         assert!(!text.chars().any(|c| c != '\n' && is_hidden(c)), "{text}");
@@ -160,7 +159,7 @@ fn markdown_keeps_its_table() {
 
 fn last(drift: Result<Drift, Trouble>) -> Last {
     let counts = Counts { looks: 3, failed_looks: 1, notices: 2, failed_notices: 1 };
-    let at = OffsetDateTime::from_unix_timestamp(1_767_323_045).unwrap();
+    let at = Timestamp::from_unix_seconds(1_767_323_045);
     Last { cluster: Some("prod".parse().unwrap()), drift, took: Duration::from_millis(412), at, counts }
 }
 
@@ -186,17 +185,17 @@ fn the_page_and_the_log_of_the_service() {
 fn notices() {
     let before = scenario(healthy("3.5.37").down("m3")).drift();
     let now = drifted();
-    let at = OffsetDateTime::from_unix_timestamp(1_767_323_045).unwrap();
+    let at = Timestamp::from_unix_seconds(1_767_323_045);
     let heard = change::heard(&change::Notified::default(), Ok(&before));
     let change = change::change(&heard, Ok(&now));
     let lost = change::change(&heard, Err("no route"));
-    let since = "2026-01-01T00:00:00Z";
+    let since = time("2026-01-01T00:00:00Z");
     let active: Vec<Alert<'_>> = now.findings.iter().map(|finding| Alert::Finding { finding, since }).collect();
     let resolved = [Alert::Finding { finding: &before.findings[0], since }, Alert::Blind { why: "no route", since }];
     let all = [
         change_json("prod", at, Some(&now), &change),
         change_json("prod", at, None, &lost),
-        alerts_json("prod", at, &active, &resolved, time::Duration::minutes(35)),
+        alerts_json("prod", at, &active, &resolved, std::time::Duration::from_mins(35)),
     ];
     assert_snapshot!(all.map(|one| serde_json::to_string_pretty(&one).unwrap()).join("\n"));
 }
@@ -243,7 +242,7 @@ fn junit_stays_xml() {
 
 #[test]
 fn a_failed_check_is_a_junit_error() {
-    let at = time::OffsetDateTime::UNIX_EPOCH;
+    let at = Timestamp::EPOCH;
     insta::assert_snapshot!(drift_junit_failed("prod", "cannot check any host of <prod> & \"test\"", at));
     assert!(drift_junit_failed("", "x", at).contains("name=\"drift\""));
 }
@@ -251,7 +250,7 @@ fn a_failed_check_is_a_junit_error() {
 /// Checks the text format: each line is a comment, or a name with quoted labels (three escapes allowed) and a number.
 #[test]
 fn each_metric_stays_on_one_line() {
-    let text = drift_metrics(HOSTILE, Looked::Seen(&hostile()), Duration::ZERO, OffsetDateTime::UNIX_EPOCH);
+    let text = drift_metrics(HOSTILE, Looked::Seen(&hostile()), Duration::ZERO, Timestamp::EPOCH);
     let line = regex::Regex::new(
         r#"^[a-z_]+\{[a-z_]+="([^"\\]|\\\\|\\"|\\n)*"(,[a-z_]+="([^"\\]|\\\\|\\"|\\n)*")*\} -?[0-9]+(\.[0-9]+)?$"#,
     );

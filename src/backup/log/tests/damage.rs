@@ -41,7 +41,9 @@ const PACE: u64 = 100 * SECOND;
 /// The first timeline has revisions 2 to 9, and the second 12 to 19.
 const TIMELINES: [(u32, u64, u64); 2] = [(1, 1, 9), (2, 11, 19)];
 const BASES: [u64; 5] = [1, 5, 11, 14, 17];
-const NOW: Timestamp = Timestamp(20 * PACE);
+fn now() -> Timestamp {
+    Timestamp::from_unix_millis(20 * PACE)
+}
 
 struct Store {
     dir: tempfile::TempDir,
@@ -58,11 +60,16 @@ impl Store {
         let store = Self { upkeep: Upkeep::new(log.clone()), dir, scratch, log };
         for (number, first, last) in TIMELINES {
             let timeline = TimelineId { number, ..TIMELINE };
-            let start = Position { timeline, revision: Revision(first), until: Timestamp(first * PACE), tail: None };
+            let start = Position {
+                timeline,
+                revision: Revision(first),
+                until: Timestamp::from_unix_millis(first * PACE),
+                tail: None,
+            };
             let mut queue = BlockQueue::new(start, Vec::new(), None);
             for revision in first + 1..=last {
                 queue.add(vec![transaction(revision, revision * PACE)], BTreeMap::new()).unwrap();
-                queue.confirm(Revision(revision), Timestamp(revision * PACE + 1));
+                queue.confirm(Revision(revision), Timestamp::from_unix_millis(revision * PACE + 1));
                 queue.seal_now().unwrap();
                 let segment = queue.next_segment().unwrap();
                 queue.mark_stored(segment.blocks);
@@ -78,7 +85,7 @@ impl Store {
 
     async fn add_base(&self, timeline: TimelineId, revision: u64) {
         let id = format!("b{revision}");
-        let at = Timestamp(revision * PACE + 2);
+        let at = Timestamp::from_unix_millis(revision * PACE + 2);
         let dir = self.dir.path().join(&id);
         std::fs::create_dir(&dir).unwrap();
         let mut history = History::open(empty_database(), tempfile::tempfile().unwrap()).unwrap();
@@ -88,7 +95,7 @@ impl Store {
             id: id.clone(),
             cluster: self.log.scope.cluster.clone(),
             cluster_id: timeline.cluster_id,
-            taken_at: at.to_string(),
+            taken_at: at,
             ..open_path(&snapshot.path, &dir, &|_| ()).await.unwrap().kept.manifest
         };
         manifest.write(&dir).await.unwrap();
@@ -152,7 +159,7 @@ fn harms() -> impl Strategy<Value = Vec<(Index, Harm)>> {
 async fn check(is_merged: bool, harms: Vec<(Index, Harm)>, failing_write: Option<usize>) {
     let store = Store::recorded().await;
     if is_merged {
-        assert!(store.upkeep.run(NOW).await.problem.is_none());
+        assert!(store.upkeep.run(now()).await.problem.is_none());
     }
     let before = listed(&store.log.restorable().unwrap());
     assert_eq!(before.len(), 18);
@@ -160,17 +167,17 @@ async fn check(is_merged: bool, harms: Vec<(Index, Harm)>, failing_write: Option
     harms.iter().for_each(|(file, harm)| harm.apply(file.get::<PathBuf>(&files)));
 
     FAILING.lock().unwrap().extend(failing_write.map(|number| (store.log.folder.path(), number)));
-    let mut round = store.upkeep.run(NOW).await;
+    let mut round = store.upkeep.run(now()).await;
     let has_failed = FAILING.lock().unwrap().remove(&store.log.folder.path()).is_none() && failing_write.is_some();
     assert_eq!(round.problem.is_some(), has_failed, "{:?}", round.problem);
     if has_failed {
-        round = store.upkeep.run(NOW).await;
+        round = store.upkeep.run(now()).await;
     }
 
     // Another process, such as `backup list` or `drift`, must agree with the recorder and its metric.
     let restorable = store.log.restorable().unwrap();
-    let damage = restorable.damage(NOW);
-    assert_eq!(round.restorable.unwrap().damage(NOW), damage);
+    let damage = restorable.damage(now());
+    assert_eq!(round.restorable.unwrap().damage(now()), damage);
     let after = listed(&restorable);
     for &revision in &after {
         let route = restorable.route(Target::Revision(Revision(revision))).unwrap();
@@ -181,9 +188,10 @@ async fn check(is_merged: bool, harms: Vec<(Index, Harm)>, failing_write: Option
     }
     for &revision in before.difference(&after) {
         assert!(restorable.route(Target::Revision(Revision(revision))).is_err());
-        let written = Timestamp(revision * PACE);
+        let written = Timestamp::from_unix_millis(revision * PACE);
         let mut periods = damage.iter().filter_map(|damage| damage.lost);
-        let is_reported = periods.any(|lost| lost.from.0 <= written.0 + 2 && written <= lost.until);
+        let is_reported =
+            periods.any(|lost| lost.from.unix_millis() <= written.unix_millis() + 2 && written <= lost.until);
         assert!(is_reported, "revision {revision} is lost, but the report is {damage:?}");
     }
     assert!(!harms.is_empty() || (damage.is_empty() && after == before));
@@ -212,12 +220,12 @@ async fn a_file_that_is_copied_back_counts_again() {
     for (bytes, file) in &files {
         std::fs::write(file, bytes.iter().map(|byte| byte ^ 1).collect::<Vec<u8>>()).unwrap();
     }
-    assert_eq!(store.upkeep.run(Timestamp(0)).await.restorable.unwrap().damage(NOW).len(), 2);
+    assert_eq!(store.upkeep.run(Timestamp::from_unix_millis(0)).await.restorable.unwrap().damage(now()).len(), 2);
     // A file's time has the resolution of the kernel's tick.
     tokio::time::sleep(std::time::Duration::from_millis(20)).await;
     files.iter().for_each(|(bytes, file)| std::fs::write(file, bytes).unwrap());
     let restorable = store.log.restorable().unwrap();
-    assert_eq!((restorable.damage(NOW), listed(&restorable).len()), (Vec::new(), 18));
+    assert_eq!((restorable.damage(now()), listed(&restorable).len()), (Vec::new(), 18));
 }
 
 #[tokio::test]
@@ -226,8 +234,8 @@ async fn a_loss_is_reported_until_it_is_older_than_keep_log() {
     std::fs::remove_dir_all(store.dir.path().join("b11")).unwrap();
     let week = store.log.retention.keep_log.duration().as_secs() * SECOND;
     for (now, reports) in [(week + 13 * PACE, 1), (week + 15 * PACE, 0)] {
-        let round = store.upkeep.run(Timestamp(now)).await;
-        assert_eq!(round.restorable.unwrap().damage(Timestamp(now)).len(), reports, "{now}");
+        let round = store.upkeep.run(Timestamp::from_unix_millis(now)).await;
+        assert_eq!(round.restorable.unwrap().damage(Timestamp::from_unix_millis(now)).len(), reports, "{now}");
     }
     assert!(store.log.catalog().unwrap().bases().all(|(_, base)| base.backup != "b11"));
 }

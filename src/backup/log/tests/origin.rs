@@ -6,7 +6,7 @@ use super::*;
 use crate::backup::log::block::{self, Header, Payload};
 use crate::crypto::SigningKey;
 use crate::facts::origin::DoubtReason;
-use crate::units::Bytes;
+use crate::units::{Bytes, Timestamp};
 
 /// A log that asks for signatures, and has revisions 2 and 3 signed.
 fn signed_log() -> Fixture {
@@ -38,7 +38,7 @@ async fn a_block_without_a_trusted_signature_is_not_replayed_merged_or_continued
         assert_eq!(fixture.value(Target::Revision(Revision(3))).await, "3");
         let catalog = fixture.log.catalog().unwrap();
         assert_eq!(fixture.log.end(&catalog).unwrap(), None);
-        fixture.log.merge(&catalog, Timestamp(DAY)).unwrap();
+        fixture.log.merge(&catalog, Timestamp::from_unix_millis(DAY)).unwrap();
         assert_eq!(fixture.segments().len(), 3);
 
         fixture.log.trust.allows_unsigned = true;
@@ -49,7 +49,7 @@ async fn a_block_without_a_trusted_signature_is_not_replayed_merged_or_continued
 #[tokio::test]
 async fn signatures_survive_a_merge() {
     let fixture = signed_log();
-    fixture.log.merge(&fixture.log.catalog().unwrap(), Timestamp(DAY)).unwrap();
+    fixture.log.merge(&fixture.log.catalog().unwrap(), Timestamp::from_unix_millis(DAY)).unwrap();
     assert_eq!(fixture.segments().len(), 1);
     assert_eq!(fixture.value(Target::Latest).await, "3");
 }
@@ -64,7 +64,7 @@ async fn a_replay_reports_what_is_neither_proved_nor_encrypted() {
 #[tokio::test]
 async fn a_segment_from_the_future_is_ignored() {
     let mut fixture = Fixture::up_to(2);
-    fixture.write(3, Timestamp::now().0 + 30 * DAY);
+    fixture.write(3, Timestamp::now().unix_millis() + 30 * DAY);
     assert_eq!(fixture.value(Target::Latest).await, "2");
     assert!(fixture.log.catalog().unwrap().until() < Some(Timestamp::now()));
 }
@@ -76,7 +76,7 @@ fn inflation_stops_at_the_limit() {
     let payload = Payload { transactions: vec![large], ..Payload::default() }.encode_to_vec();
     let header = Header { timeline: TIMELINE.to_string(), after: 1, last: 2, until: 9, ..Header::default() };
     let segment = block::encode(header, &payload, &[], None).unwrap();
-    let extent = Extent { after: Revision(1), last: Revision(2), until: Timestamp(9) };
+    let extent = Extent { after: Revision(1), last: Revision(2), until: Timestamp::from_unix_millis(9) };
     let block = block::split(&segment, TIMELINE, extent).next().unwrap().unwrap();
     assert!(block.payload(&Identities::default()).is_ok());
     assert_eq!(block.payload_up_to(Bytes(50_000), &Identities::default()).err(), Some(Flaw::TooLarge));

@@ -27,7 +27,9 @@ fn undos(filter: KeyFilter, limit: usize, writes: &[(u64, &str, Write)]) -> Vec<
         let (version, value) = match write {
             Write::Create => (1, r#"{"metadata": {}}"#.to_owned()),
             Write::Update => (2, r#"{"metadata": {}}"#.to_owned()),
-            Write::Mark(at) => (2, format!(r#"{{"metadata": {{"deletionTimestamp": "{}"}}}}"#, Timestamp(at * 1000))),
+            Write::Mark(at) => {
+                (2, format!(r#"{{"metadata": {{"deletionTimestamp": "{}"}}}}"#, Timestamp::from_unix_millis(at * 1000)))
+            }
             Write::Encrypt => (2, "k8s:enc:".to_owned()),
             Write::Delete => (0, String::new()),
         };

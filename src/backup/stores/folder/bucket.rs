@@ -9,8 +9,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use time::OffsetDateTime;
-
 use super::interface::{Folder, Sink, WriteBackup};
 use crate::backup::error::BackupError;
 use crate::backup::formats::damage::{self, Stamp};
@@ -19,7 +17,7 @@ use crate::backup::formats::manifest::{Broken, CHECKSUM_FILE, FILE, Listing, Man
 use crate::backup::formats::{directory, unfinished};
 use crate::erased::CollectMap as _;
 use crate::store::{Bucket, Listed, Object, StoreError, Upload};
-use crate::units::Bytes;
+use crate::units::{Bytes, Timestamp};
 
 const INCOMPLETE: &str = "incomplete";
 /// A younger upload may still be in progress, in a run with another state.
@@ -130,7 +128,7 @@ impl Folder for Bucket {
     }
 
     fn sweep(&self) -> Result<(), BackupError> {
-        let before = (OffsetDateTime::now_utc() - ABANDONED_AFTER).unix_timestamp();
+        let before = (Timestamp::now() - ABANDONED_AFTER).unix_seconds();
         let is_old = |files: &BTreeMap<String, Listed>| files.values().all(|object| object.modified < before);
         let mut abandoned = folders(self)?.into_iter().filter(|(_, files)| is_unfinished(files) && is_old(files));
         abandoned.try_for_each(|(id, _)| self.remove_backup(&id).map(drop))

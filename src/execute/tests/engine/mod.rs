@@ -14,7 +14,7 @@ use crate::execute::interfaces::event::Event;
 use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, GateStage, JOURNAL_FORMAT, Line};
 use crate::plan::model::{Action, Gate, GoesOn, Operation, Plan, StepId};
 use crate::spec::model::OnFailure;
-use crate::units::MemberName;
+use crate::units::{MemberName, Timestamp};
 use crate::view::testing::fixtures::{downgrade, paused_upgrade, upgrade, whole_rollback};
 
 /// A three-member run that takes more directives than this is stuck in a loop.
@@ -64,7 +64,7 @@ fn gates_failed(stage: GateStage, step: StepId, culprits: &[&str]) -> Entry {
 
 /// Checks the entry against the schema of a journal line in `apply -json`.
 fn fits_its_schema(entry: &Entry) {
-    let line = Line { format: JOURNAL_FORMAT, seq: 1, at: String::new(), entry: entry.clone() };
+    let line = Line { format: JOURNAL_FORMAT, seq: 1, at: Timestamp::EPOCH, entry: entry.clone() };
     let event =
         serde_json::json!({ "type": "event", "format": 1, "at": "", "message": "", "event": Event::Journal(line) });
     let _ = crate::view::json_line(&event);

@@ -2,8 +2,6 @@
 
 use std::sync::Arc;
 
-use time::OffsetDateTime;
-
 use super::{Crash, assert_causes, cluster, status};
 use crate::facts::inventory::{Metrics, Observed};
 use crate::facts::raft::RaftMembers;
@@ -11,7 +9,7 @@ use crate::facts::survey::Survey;
 use crate::health::causes::CauseKind as Kind;
 use crate::health::elections::leader_stable;
 use crate::plan::tests::builders::*;
-use crate::units::MemberId;
+use crate::units::{MemberId, Timestamp};
 
 fn with_stale_snapshot(situation: Situation, member: &str) -> Situation {
     let mut members: RaftMembers = situation.progress().members;
@@ -70,13 +68,13 @@ fn stale_voters_on_one_follower_block_every_stop() {
 
 #[test]
 fn a_burst_of_elections_is_found_on_members_that_have_run_for_months() {
-    let now = OffsetDateTime::from_unix_timestamp(1_800_000_000).unwrap();
+    let now = Timestamp::from_unix_seconds(1_800_000_000);
     let problems_after = |minutes_ago: i64| {
         let metrics = Metrics { started_at: Some(1_790_000_000), leader_changes: 40, ..Metrics::default() };
         let mut situation = cluster().every_etcd(|etcd| etcd.metrics = Some(Arc::new(metrics.clone())));
         for view in &mut situation.inventory.members {
             let Observed::Known(host) = &mut view.host else { panic!("{} is unreachable", view.name) };
-            host.vitals.elections = vec![now.unix_timestamp() - minutes_ago * 60; 6];
+            host.vitals.elections = vec![now.unix_seconds() - minutes_ago * 60; 6];
         }
         leader_stable(&Survey::from_inventory(&situation.inventory), now).unwrap().len()
     };

@@ -4,9 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use time::OffsetDateTime;
-use time::macros::datetime;
-
 use super::{Observed, separation};
 use crate::etcd::Handshake;
 use crate::facts::tls_files::{TLS_OPTIONS, TlsFile};
@@ -14,9 +11,9 @@ use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, Usage, 
 use crate::plan::base::findings::Findings;
 use crate::plan::tests::builders::healthy;
 use crate::spec::model::{Certificates, Pem};
-use crate::units::Age;
+use crate::units::{Age, Timestamp};
 
-const NOW: OffsetDateTime = datetime!(2030-01-01 0:00 UTC);
+const NOW: Timestamp = Timestamp::from_utc(jiff::civil::datetime(2030, 1, 1, 0, 0, 0, 0));
 const YEAR: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// `x` and `y` have expired.
@@ -25,7 +22,7 @@ static CAS: LazyLock<BTreeMap<char, KeyAndCertificate>> = LazyLock::new(|| {
     "abcpqxy".chars().map(ca).collect()
 });
 
-fn created(name: char) -> OffsetDateTime {
+fn created(name: char) -> Timestamp {
     if "xy".contains(name) { NOW - 2 * YEAR } else { NOW }
 }
 

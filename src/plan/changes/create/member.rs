@@ -102,13 +102,7 @@ fn token(input: &Input<'_>, survey: &Survey<'_>) -> String {
         survey.members.iter().filter_map(SurveyedMember::facts).find_map(|facts| facts.option("initial-cluster-token"));
     existing.map_or_else(
         || {
-            let timestamp: String = input
-                .inventory
-                .taken_at
-                .chars()
-                .take_while(|c| *c != '.')
-                .filter(char::is_ascii_alphanumeric)
-                .collect();
+            let timestamp = input.inventory.taken_at.utc().strftime("%Y%m%dT%H%M%S");
             format!("{}-{timestamp}", token_prefix(input.cluster))
         },
         |option| option.value.clone(),

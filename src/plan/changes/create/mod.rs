@@ -101,7 +101,7 @@ pub(in crate::plan) fn check_new_members(input: &Input<'_>, survey: &Survey<'_>,
         let mut files = host.certificates_without_member.clone();
         if cluster.certificates.is_some() {
             // The run issues missing certificates and renews the others, so only an unusable key is in the way.
-            files.retain(|file| file.problem.is_some() && !file.not_after.is_empty());
+            files.retain(|file| file.problem.is_some() && file.validity.is_some());
         }
         check_certificate_files(view, &files, &fix, findings);
     }

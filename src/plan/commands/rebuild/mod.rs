@@ -13,7 +13,6 @@ use std::collections::BTreeMap;
 
 pub(crate) use certificates::{Reissue, Signer};
 pub(crate) use steps::decide;
-use time::OffsetDateTime;
 
 use crate::facts::setup::{ClusterSetup, FileContent, FileRole, HostFile, MemberSetup, WHY_OMITTED};
 use crate::pki::Authorities;
@@ -21,7 +20,7 @@ use crate::plan::base::findings::Findings;
 use crate::plan::rules::PlanRule;
 use crate::spec::listed;
 use crate::spec::model::{Cluster, Member};
-use crate::units::{MemberName, Problem, is_below};
+use crate::units::{MemberName, Problem, Timestamp, is_below};
 
 pub(crate) struct RebuildInput<'a> {
     pub cluster: &'a Cluster,
@@ -33,7 +32,7 @@ pub(crate) struct RebuildInput<'a> {
     /// Those of that block, if they have been loaded.
     pub authorities: Option<&'a Authorities>,
     pub is_copy: bool,
-    pub now: OffsetDateTime,
+    pub now: Timestamp,
 }
 
 #[derive(Default)]

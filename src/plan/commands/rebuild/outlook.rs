@@ -1,7 +1,5 @@
 //! Whether a backup could be restored today: onto the hosts as they are, and after the loss of all of them.
 
-use time::OffsetDateTime;
-
 use super::{NewHost, RebuildInput, prepare};
 use crate::erased::{CollectMap as _, Order as _};
 use crate::facts::setup::{ClusterSetup, FileContent, MemberSetup};
@@ -9,7 +7,7 @@ use crate::plan::base::findings::Findings;
 use crate::plan::commands::restore::{self, RestoreInput};
 use crate::plan::rules::PlanRule;
 use crate::spec::model::{Cluster, Pem};
-use crate::units::{Fix, Problem, fix, quorate};
+use crate::units::{Fix, Problem, Timestamp, fix, quorate};
 
 #[derive(Debug, Default)]
 pub(crate) struct RestoreOutlook {
@@ -20,7 +18,7 @@ pub(crate) struct RestoreOutlook {
 }
 
 /// Plans both restores without their releases, so that nothing is downloaded.
-pub(crate) fn of(from: &RestoreInput<'_>, recorded: &ClusterSetup, now: OffsetDateTime) -> RestoreOutlook {
+pub(crate) fn of(from: &RestoreInput<'_>, recorded: &ClusterSetup, now: Timestamp) -> RestoreOutlook {
     let expected = format!("backup {} can be restored", from.backup.id);
     let mut refusals = restore::plan(from).err().unwrap_or_default();
     refusals.retain(|refusal| !refusal.is(PlanRule::ReleaseAvailable));
@@ -92,7 +90,7 @@ fn missing_files(cluster: &Cluster, recorded: &ClusterSetup) -> Vec<Problem> {
     missing.map(problem).collect()
 }
 
-fn gaps(cluster: &Cluster, recorded: &ClusterSetup, is_kubernetes: bool, now: OffsetDateTime) -> Vec<Problem> {
+fn gaps(cluster: &Cluster, recorded: &ClusterSetup, is_kubernetes: bool, now: Timestamp) -> Vec<Problem> {
     let with_keys = include_keys(cluster);
     let needs_record = !cluster.runtime.is_managed() || cluster.backup.include_keys;
     if let Some(member) = cluster.members.iter().find(|member| needs_record && !recorded.contains_key(&member.name)) {

@@ -8,7 +8,7 @@ use crate::facts::survey::Survey;
 use crate::knowledge::{RollbackMethod, Rung};
 use crate::plan::commands::rollback::binaries::MemberVersions;
 use crate::plan::commands::rollback::{BackupTaken, RollbackInput, points};
-use crate::units::{ClusterName, MemberName, Minor, Version};
+use crate::units::{ClusterName, MemberName, Minor, Timestamp, Version};
 
 /// The options for rolling back a completed upgrade.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,8 +42,8 @@ pub struct PointSet {
 
 impl PointSet {
     /// Returns the time of the newest point.
-    pub fn taken_last(&self) -> &str {
-        self.members.iter().map(|(_, point)| point.taken_at.as_str()).max().unwrap_or_default()
+    pub fn taken_last(&self) -> Timestamp {
+        self.members.iter().map(|(_, point)| point.taken_at).max().unwrap_or_default()
     }
 
     /// Returns the runs that took the points.

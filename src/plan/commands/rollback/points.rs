@@ -180,5 +180,5 @@ pub fn newest_version_below(survey: &Survey<'_>, below: &Version) -> Option<Vers
         .filter(|version| *version < below)
         .collect();
     let sets = versions.into_iter().filter_map(|version| find(survey, version).ok());
-    sets.max_by(|a, b| a.taken_last().cmp(b.taken_last())).map(|set| set.version)
+    sets.max_by_key(|set| set.taken_last()).map(|set| set.version)
 }

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use time::OffsetDateTime;
-
 use super::routine::{self, Renewal};
 use super::{Cadence, Chore, DueChore, Fault, FaultKind, Owed, Situation, healing};
 use crate::facts::boot::BootObstacle;
@@ -91,7 +89,7 @@ pub(crate) enum Hindrance {
     MoreThanRenewal,
     Expires {
         what: Expiring,
-        at: OffsetDateTime,
+        at: Timestamp,
     },
     /// It cannot be found out whether the member needs the chore.
     Unknown {
@@ -209,7 +207,7 @@ impl Agenda {
         let hooks_end_by = situation.owed.iter().filter_map(|owed| owed.turn()?.hook_ends_by).max();
         let delay = if let Some(hold) = members.iter().find_map(|member| situation.hold_on(member)) {
             Some(Delay::Held(hold.clone()))
-        } else if let Some(ends_by) = hooks_end_by.filter(|end| situation.now < end.to_utc()) {
+        } else if let Some(ends_by) = hooks_end_by.filter(|end| situation.now < *end) {
             Some(Delay::OrphanedHook { ends_by })
         } else {
             (has_just_failed && situation.cadence == Cadence::Service).then_some(Delay::OtherWork)
@@ -291,7 +289,7 @@ impl Scheduler<'_> {
     fn add_renewal(&self, Renewal { members, restarted, expiry }: Renewal, agenda: &mut Agenda) {
         let now = self.situation.now;
         let hold = members.iter().find_map(|member| self.situation.hold_on(member));
-        let free_from = hold.and_then(Hold::until).map_or(now, |end| end.to_utc());
+        let free_from = hold.and_then(Hold::until).map_or(now, |end| end);
         let next_chance = self.policy.window.as_ref().map_or(Some(free_from), |window| window.next_open(free_from));
         let is_urgent = next_chance.is_none_or(|chance| expiry <= chance + EXPIRY_MARGIN);
 

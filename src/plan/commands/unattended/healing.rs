@@ -46,7 +46,7 @@ fn objection(situation: &Situation<'_>, survey: &Survey<'_>, damaged: &SurveyedM
     if situation.owed.iter().any(may_be_failed_replacement) {
         return situation.fault_hindrances().pop();
     }
-    let is_recent = |at: &&Timestamp| situation.now - at.to_utc() < REPLACEMENT_PERIOD;
+    let is_recent = |at: &&Timestamp| situation.now.since(**at) < REPLACEMENT_PERIOD;
     if situation.replacements.iter().filter(is_recent).count() >= MAX_REPLACEMENTS {
         return Some(Hindrance::TooManyReplacements { member });
     }

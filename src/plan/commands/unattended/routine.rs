@@ -2,14 +2,12 @@
 
 use std::time::Duration;
 
-use time::OffsetDateTime;
-
 use super::{Cadence, Chore, Expiring, Hindrance, Situation};
 use crate::diff::certificates::{Needs, Observed};
 use crate::facts::survey::Survey;
 use crate::pki::Certificate;
 use crate::spec::maintenance::{DefragThreshold, Maintenance};
-use crate::units::MemberName;
+use crate::units::{MemberName, Timestamp};
 
 /// The service defragments a member at most this often, however fast its database frees space.
 const MIN_DEFRAG_INTERVAL: Duration = Duration::from_secs(3600);
@@ -27,7 +25,7 @@ pub(super) struct Renewal {
     /// Those that present a new certificate only after a restart.
     pub restarted: Vec<MemberName>,
     /// When the first certificate expires.
-    pub expiry: OffsetDateTime,
+    pub expiry: Timestamp,
 }
 
 pub(super) fn find(policy: &Maintenance, situation: &Situation<'_>, survey: &Survey<'_>) -> Routine {
@@ -113,7 +111,7 @@ fn renewal(situation: &Situation<'_>, survey: &Survey<'_>) -> Result<Option<Rene
     Ok(expiries.into_iter().min().map(|expiry| Renewal { members, restarted, expiry }))
 }
 
-fn first_expiry(observed: &Observed, needs: &Needs<'_>) -> Option<OffsetDateTime> {
+fn first_expiry(observed: &Observed, needs: &Needs<'_>) -> Option<Timestamp> {
     let in_files = needs.own_files().filter_map(|file| file.content.first());
     let presented = needs.own_files().filter_map(|file| file.handshake.as_ref()?.presented.first());
     let kubeadm = observed.kubeadm.get(needs.name()).into_iter().flat_map(|files| &files.clients);
@@ -125,7 +123,7 @@ fn first_expiry(observed: &Observed, needs: &Needs<'_>) -> Option<OffsetDateTime
 fn not_renewable(observed: &Observed) -> Vec<Hindrance> {
     let is_ending = |certificate: &&Certificate| {
         // A certificate that never lasts longer would always be reported.
-        let lifetime = (certificate.not_after - certificate.not_before).unsigned_abs();
+        let lifetime = certificate.not_after.since(certificate.not_before);
         certificate.not_after <= observed.now + observed.policy.renew_before.duration().min(lifetime / 2)
     };
     let authorities = std::iter::once(&observed.authorities.client).chain(&observed.authorities.peer);

@@ -1,7 +1,5 @@
 //! What `maintain` knows of a cluster when it decides what is due.
 
-use time::OffsetDateTime;
-
 use super::{Chore, Dispute, Hindrance, Owed, RecentRun, doubt_about_next_start};
 use crate::diff::certificates::Observed;
 use crate::facts::holds::Hold;
@@ -43,7 +41,7 @@ pub(crate) struct Situation<'a> {
     /// The latest run, if another command has left it unfinished.
     pub unfinished_run: Option<&'a str>,
     pub cadence: Cadence,
-    pub now: OffsetDateTime,
+    pub now: Timestamp,
 }
 
 /// A cause that the diagnosis has found.

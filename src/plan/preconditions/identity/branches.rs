@@ -130,7 +130,7 @@ pub(crate) fn record_for_rebuild(inventory: &Inventory, run: &str, now: Timestam
     let mut left_behind = own.members.clone();
     left_behind.retain(|member| !inventory.members.iter().any(|view| is_old_host_of(view, member, &own)));
     // Another machine's clock has dated the backups, and all of them belong to the new branch's past.
-    let stored_until = found.own_backups().map(|backup| Timestamp(backup.served_until.0.saturating_add(1))).max();
+    let stored_until = found.own_backups().map(|backup| backup.served_until.next_millisecond()).max();
     own.begin_branch(BranchId::derived_from(run), left_behind, stored_until.unwrap_or(now).max(now));
     Some(own)
 }

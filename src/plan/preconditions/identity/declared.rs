@@ -13,7 +13,7 @@ use crate::plan::model::{Note, Plan, StageSubject};
 use crate::plan::rules::PlanRule;
 use crate::spec::listed;
 use crate::spec::model::Cluster;
-use crate::units::{Sha256, Version, whole_second};
+use crate::units::{Sha256, Version};
 
 type Values = BTreeMap<Topic, String>;
 
@@ -111,7 +111,7 @@ pub(crate) fn undone_runs(
             run.run,
             run.who,
             run.controller,
-            whole_second(&run.at.to_string()),
+            run.at.whole_second(),
             listed(changes.iter().map(String::as_str))
         );
         Note::new(PlanRule::SpecCurrent, text)

@@ -20,6 +20,7 @@ use crate::plan::model::{
 };
 use crate::plan::{Creation, Input};
 use crate::runtime::Templates;
+use crate::units::timestamp::time;
 use crate::units::{ClusterId, MemberId, RaftIndex, Revision, Version};
 use crate::view::{Again, Style, choices_text, refusals_text};
 
@@ -49,7 +50,7 @@ fn taken() -> BackupTaken {
     BackupTaken {
         id: "20260102T030000Z-aaaaaaaa".to_owned(),
         dir: "/srv/prod/.quorate/backups/20260102T030000Z-aaaaaaaa".to_owned(),
-        taken_at: "2026-01-02T03:00:05.000Z".to_owned(),
+        taken_at: time("2026-01-02T03:00:05.000Z"),
         revision: Some(Revision(17_900)),
     }
 }
@@ -181,7 +182,7 @@ pub(super) fn points(mut situation: Situation, release: &str, taken: &[(&str, u3
                 member: name(member),
                 run: run.to_owned(),
                 version: version(release),
-                taken_at: format!("2026-01-02T03:01:{second}.000Z"),
+                taken_at: time(&format!("2026-01-02T03:01:{second:02}.000Z")),
                 raft_index: Some(RaftIndex(*index)),
                 cluster_id: Some(ClusterId(0xc0ff_ee00)),
                 member_id: None,

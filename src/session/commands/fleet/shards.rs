@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Deserialize;
-use time::OffsetDateTime;
 
 use super::Fleet;
 use crate::drift::sweep::{self, Checked, SHARD_FORMAT, Shard, ShardResult, Shards};
 use crate::erased::Order as _;
 use crate::session::base::error::SessionError;
-use crate::units::{ClusterName, Sha256};
+use crate::units::{ClusterName, Sha256, Timestamp};
 
 const FOLDER: &str = "sweeps";
 
@@ -49,7 +48,7 @@ impl Fleet {
             let Some(shard) = shard_of(&key) else { continue };
             stored.extend(self.state.get_object(&key)?.map(|text| (shard, parse(&text))));
         }
-        Ok(sweep::merge(stored, name, max_age, OffsetDateTime::now_utc()))
+        Ok(sweep::merge(stored, name, max_age, Timestamp::now()))
     }
 
     pub(crate) fn state_location(&self) -> std::path::PathBuf {

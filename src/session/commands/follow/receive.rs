@@ -44,7 +44,7 @@ impl<'a, H: Host> Receiver<'a, H> {
     /// Records the revisions up to `until` from a snapshot.
     pub async fn catch_up(&mut self, until: Revision, scratch: &Path) -> Result<(), Lost> {
         // They were all written by now, and before those that the watch receives meanwhile.
-        let at = Timestamp::now().0;
+        let at = Timestamp::now().unix_millis();
         // Each failure brings a gap closer, so it is reported even if another member can still be tried.
         let recorder = self.recorder;
         let failed = |problem: Problem| {

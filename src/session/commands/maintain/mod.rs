@@ -3,8 +3,6 @@
 pub(crate) mod round;
 pub(crate) mod visit;
 
-use time::OffsetDateTime;
-
 use super::drift::RECHECK_DELAY;
 use super::reboot::RebootScope;
 use crate::diff::certificates::Observed;
@@ -25,6 +23,7 @@ use crate::session::planning::plan::Planned;
 use crate::spec::maintenance::Maintenance;
 use crate::spec::model::Toggle;
 use crate::state::MaintenanceRecord;
+use crate::units::Timestamp;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MaintenanceCheck {
@@ -168,7 +167,7 @@ impl Session {
             recent: &self.recent_runs()?,
             unfinished_run: unfinished_run.as_deref(),
             cadence,
-            now: OffsetDateTime::now_utc(),
+            now: Timestamp::now(),
         };
         let agenda = unattended::agenda(policy, &situation);
         Ok(Inspection { live, certificates, boots, owed, agenda })

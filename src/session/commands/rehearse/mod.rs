@@ -31,9 +31,9 @@ use crate::session::observation::observe::Live;
 use crate::session::planning::plan::Planned;
 pub(crate) use crate::session::stored::rehearsals::{Phase, Rehearsal, latest_of_saved};
 use crate::spec::model::{Cluster, Verify};
-use crate::state::{State, StateError, make_private_dir, new_id, timestamp, write_private};
+use crate::state::{State, StateError, make_private_dir, new_id, write_private};
 use crate::units::host_text::hide_secrets_in_tail;
-use crate::units::{Fix, fix, quorate};
+use crate::units::{Fix, Timestamp, fix, quorate};
 
 /// How much of a check's output or of a log is kept.
 const TAIL_BYTES: u64 = 8 * 1024;
@@ -247,7 +247,7 @@ impl Session {
         job: &Job,
         watcher: Watcher<'_>,
     ) -> Result<Rehearsal, RehearseError> {
-        let at = timestamp();
+        let at = Timestamp::now();
         sandbox.send(job).await.map_err(|error| RehearseError::WorkerLost { why: error.to_string() })?;
         let mut phases: Vec<Phase> = Vec::new();
         let clone_id = loop {

@@ -14,7 +14,7 @@ use crate::plan::model::{MembershipOperation, Plan};
 use crate::session::base::context::Session;
 use crate::session::stored::records::{changing_runs, has_succeeded};
 use crate::state::StoredRun;
-use crate::units::{ClusterName, MemberName, Timestamp};
+use crate::units::{ClusterName, MemberName};
 
 /// Enough that some of them outlive the time between a snapshot and its restore.
 const SAMPLED_KEYS: i64 = 8;
@@ -49,7 +49,7 @@ impl Session {
         let runs = changing_runs(&self.state, name).into_iter().flatten().take(MAX_RUNS_READ);
         let plans = runs.filter_map(|(_, run)| run.ok()?.plan.ok());
         let position_before = |plan: Plan| {
-            let at = Timestamp::parse(&plan.basis.looked_at)?;
+            let at = plan.basis.looked_at?;
             Some(Position::new(at, plan.basis.cluster_id?, plan.summary.revision))
         };
         let positions: Vec<Position> =
@@ -99,7 +99,7 @@ impl Session {
         let run = rewinds.find(|run| !self.is_of_other_site(run))?;
         let plan = run.plan.ok()?;
         Some(Rewind {
-            ended: Timestamp::parse(&run.journal.lines.last()?.at)?,
+            ended: run.journal.lines.last()?.at,
             is_recovery: plan.kind().recovers(),
             addresses: plan.declared.members.into_iter().map(|member| member.address).collect(),
         })

@@ -22,7 +22,7 @@ impl ReadRun {
     /// Returns `None` if the plan is unreadable, or the run has not started.
     pub fn new(run: StoredRun) -> Option<Self> {
         let last = run.journal.lines.last()?;
-        let ended_at = Timestamp::parse(&last.at).unwrap_or_else(Timestamp::now);
+        let ended_at = last.at;
         let outcome = outcome_after(&last.entry);
         Some(Self { id: run.id, plan: run.plan.ok()?, lines: run.journal.lines, ended_at, outcome })
     }
@@ -64,7 +64,7 @@ impl ReadRun {
         let last = self.entries().rfind(|entry| matches!(entry, Entry::Intent { .. } | Entry::Outcome { .. }))?;
         match last {
             Entry::Intent { step, effect: Effect::Operate { operation: Operation::Hook(call), .. } } if *step == id => {
-                Some(self.ended_at.plus(hook::max_duration(call.hook.timeout.duration())))
+                Some(self.ended_at + hook::max_duration(call.hook.timeout.duration()))
             }
             _ => None,
         }

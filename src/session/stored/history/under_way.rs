@@ -46,10 +46,9 @@ fn scope_of(run: &ReadRun, since: Timestamp) -> RunScope {
         return RunScope::Nothing;
     }
     let was_done_before = |step: &Step| {
-        run.lines.iter().any(|line| {
-            matches!(line.entry, Entry::StepDone { step: done, .. } if done == step.id)
-                && Timestamp::parse(&line.at).is_some_and(|at| at < since)
-        })
+        run.lines
+            .iter()
+            .any(|line| matches!(line.entry, Entry::StepDone { step: done, .. } if done == step.id) && line.at < since)
     };
     let is_current = |step: &&Step| match step.action {
         Action::Membership(_) => true,

@@ -7,19 +7,19 @@ use std::time::Duration;
 use object_store::CredentialProvider;
 use object_store::aws::AwsCredential;
 use serde::Deserialize;
-use time::OffsetDateTime;
 use tokio::sync::Mutex;
 
 use crate::store::cloud::error::{Cause, shown};
+use crate::units::Timestamp;
 
 /// Leaves time to confirm a password manager's prompt.
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout while the old credentials still work. It is shorter because lock renewals wait meanwhile.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(15);
 /// How long before they expire credentials are refreshed. The CLI returns its cached ones until 15 minutes before.
-const REFRESH_MARGIN: time::Duration = time::Duration::minutes(5);
+const REFRESH_MARGIN: Duration = Duration::from_mins(5);
 /// The minimum time between two calls, so that parallel requests share a result.
-const MIN_INTERVAL: time::Duration = time::Duration::seconds(2);
+const MIN_INTERVAL: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(in crate::store::cloud) enum CliFailure {
@@ -88,13 +88,13 @@ pub(super) struct CliCredentials {
 struct Latest {
     result: Result<Exported, CliFailure>,
     /// `None` for credentials that never expire.
-    refresh_at: Option<OffsetDateTime>,
+    refresh_at: Option<Timestamp>,
 }
 
 #[derive(Debug, Clone)]
 struct Exported {
     credential: Arc<AwsCredential>,
-    expires: Option<OffsetDateTime>,
+    expires: Option<Timestamp>,
 }
 
 impl CliCredentials {
@@ -103,7 +103,7 @@ impl CliCredentials {
     }
 
     pub async fn current(&self) -> Result<Arc<AwsCredential>, Cause> {
-        let now = OffsetDateTime::now_utc;
+        let now = Timestamp::now;
         let mut latest = self.latest.lock().await;
         let result = match &*latest {
             Some(latest) if latest.refresh_at.is_none_or(|at| now() < at) => latest.result.clone(),
@@ -134,9 +134,9 @@ impl CredentialProvider for CliCredentials {
 }
 
 /// Credentials with little time left are refreshed after half of it, so a failed refresh is tried again.
-fn refresh_time(now: OffsetDateTime, expires: OffsetDateTime) -> OffsetDateTime {
-    let left = expires - now;
-    now + (left - REFRESH_MARGIN).max(left / 2_i32).max(MIN_INTERVAL)
+fn refresh_time(now: Timestamp, expires: Timestamp) -> Timestamp {
+    let left = expires.since(now);
+    now + left.saturating_sub(REFRESH_MARGIN).max(left / 2).max(MIN_INTERVAL)
 }
 
 async fn export(profile: &str, timeout: Duration) -> Result<Exported, CliFailure> {
@@ -165,8 +165,8 @@ fn parse(json: &[u8]) -> Option<Exported> {
         access_key_id: String,
         secret_access_key: String,
         session_token: Option<String>,
-        #[serde(default, with = "time::serde::rfc3339::option")]
-        expiration: Option<OffsetDateTime>,
+        #[serde(default)]
+        expiration: Option<Timestamp>,
     }
     let fields: Fields = serde_json::from_slice(json).ok()?;
     let token = fields.session_token.filter(|token| !token.is_empty());
@@ -183,8 +183,9 @@ mod tests {
 
     #[test]
     fn credentials_are_refreshed_before_they_expire() {
-        let now = OffsetDateTime::UNIX_EPOCH;
-        let after = |left| (refresh_time(now, now + time::Duration::seconds(left)) - now).whole_seconds();
+        let now = Timestamp::EPOCH;
+        let after =
+            |left: i64| refresh_time(now, Timestamp::from_unix_seconds(now.unix_seconds() + left)).since(now).as_secs();
         assert_eq!([3600, 300, 10, -5].map(after), [3300, 150, 5, 2]);
     }
 
@@ -193,7 +194,7 @@ mod tests {
         let with = |more: &str| parse(format!(r#"{{"AccessKeyId": "a", "SecretAccessKey": "b"{more}}}"#).as_bytes());
         assert_eq!(with("").unwrap().expires, None);
         let temporary = with(r#", "SessionToken": "t", "Expiration": "1970-01-01T00:01:00+00:00""#).unwrap();
-        assert_eq!(temporary.expires.map(OffsetDateTime::unix_timestamp), Some(60));
+        assert_eq!(temporary.expires.map(Timestamp::unix_seconds), Some(60));
         assert!(with(r#", "SessionToken": "a\nb""#).is_none());
     }
 }
