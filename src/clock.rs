@@ -1,5 +1,6 @@
 //! Time and background work during a run, behind an interface so that the simulator can supply virtual time.
 
+use crate::units::Problem;
 use std::time::{Duration, Instant, SystemTime};
 
 use futures_util::future::BoxFuture;
@@ -11,10 +12,10 @@ const MIN_POLL_INTERVAL: Duration = Duration::from_millis(30);
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Background work. Its output describes a problem, if there was one.
-pub(crate) type Task = BoxFuture<'static, Option<String>>;
+pub(crate) type Task = BoxFuture<'static, Option<Problem>>;
 
 /// Waits for a [`Task`].
-pub(crate) type TaskHandle = BoxFuture<'static, Result<Option<String>, JoinError>>;
+pub(crate) type TaskHandle = BoxFuture<'static, Result<Option<Problem>, JoinError>>;
 
 pub(crate) trait Clock: Send + Sync {
     /// The monotonic clock, which stands still while the machine sleeps.

@@ -13,7 +13,11 @@ pub use crate::sim::{Mutation, Report, Trial, Work};
 use crate::spec::{Inputs, load};
 pub use crate::units::RuleKind;
 pub use crate::units::escape::is_hidden;
-pub use crate::view::all_rules;
+
+/// Returns every rule of a kind, as `explain -json` prints it.
+pub fn rules_of(kind: RuleKind) -> Vec<serde_json::Value> {
+    crate::view::all_rules().filter(|rule| rule.kind == kind).map(|rule| serde_json::json!(rule)).collect()
+}
 
 /// An entry of the built-in knowledge.
 pub struct KnownName {

@@ -10,6 +10,8 @@ use crate::units::{ClusterId, Fix, Hinted, MemberName, Revision, Version, fix, m
 
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {
+    #[error("{}: the backup has v2 keys, so its leased keys cannot be left out", path.display())]
+    LeasedKeysInV2 { path: PathBuf },
     #[error(transparent)]
     Etcd(#[from] EtcdError),
     #[error(transparent)]
@@ -79,6 +81,11 @@ impl Hinted for BackupError {
             Self::Host(error) => return error.fixes(),
             Self::Store(error) => return error.fixes(),
             Self::Log(error) => return error.fixes(),
+            Self::LeasedKeysInV2 { path } => fix!(
+                "write its snapshot to a file with ",
+                mention!("backup", "export", "-out=snapshot.db", path.display()),
+                ", and restore that file"
+            ),
             Self::Identity { .. } => fix!("use a file that age-keygen wrote, without a passphrase"),
             Self::NoIdentity { .. } => {
                 fix!(

@@ -114,7 +114,7 @@ pub(super) fn identity_options(files: &[std::path::PathBuf]) -> Vec<String> {
 pub fn in_findings<'f>(context: &Context, findings: impl IntoIterator<Item = &'f mut Finding>, sensitive: &[String]) {
     let again = command(context, &["plan"], sensitive);
     for finding in findings {
-        finding.set_fix(again.complete(finding.typed_fix()));
+        again.complete_problem(finding);
     }
 }
 

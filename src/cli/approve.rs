@@ -17,7 +17,7 @@ use super::{again, session};
 use crate::erased::tasks;
 use crate::plan::model::Plan;
 use crate::session::CommandRule;
-use crate::units::{Fix, fix, quorate};
+use crate::units::{Fix, Problem, fix, quorate};
 use crate::view::rehearsal::reminder;
 use crate::view::{Output, TerminalKind};
 
@@ -87,7 +87,7 @@ pub fn can_ask(context: &Context, request: &ApprovalRequest) -> Result<(), Failu
 /// Like [`can_ask`], for any other prompt.
 pub fn can_ask_for(need: &str, todo: &[Fix], screen: &Screen) -> Result<(), Failure> {
     let Some(why) = why_cannot_prompt(screen) else { return Ok(()) };
-    Err(Failure::with_fixes(CommandRule::Approved, format!("{need}: {why}"), todo.to_vec()))
+    Err(Failure::ruled(CommandRule::Approved, Problem::observed(format!("{need}: {why}")).fixes(todo.to_vec())))
 }
 
 pub fn why_cannot_prompt(screen: &Screen) -> Option<&'static str> {
@@ -134,8 +134,8 @@ pub(super) fn ask(
         confirm(QUESTION, &(what + &reminder([plan])), command, screen)
     };
     asked.map(|()| guard).map_err(|mut failure| {
-        if let Failure::Ruled { rule, message, .. } = failure {
-            failure = Failure::with_fixes(rule, message, request.non_interactive_hints(context, sensitive));
+        if let Failure::Ruled(problem) = &mut failure {
+            problem.fixes = request.non_interactive_hints(context, sensitive);
         }
         failure
     })

@@ -10,7 +10,7 @@ use crate::session::{CommandRule, Session, SessionError};
 use crate::spec::Diagnostic;
 use crate::state::StateError;
 use crate::state::plan_file::PlanFileError;
-use crate::units::{Fix, Problem, TypedFixes, fix, quorate};
+use crate::units::{Fix, Problem, RuleId, fix, quorate};
 use crate::view::{
     Again, diagnostics_json, diagnostics_text, error_json, failure_text, refusals_json, refusals_text, stale_json,
     stale_plan_text,
@@ -30,45 +30,22 @@ pub enum Failure {
     /// A saved plan is stale. Each difference is one sentence.
     Stale {
         differences: Vec<String>,
-        /// The command that creates a new plan, in backticks.
-        anew: String,
-        typed: TypedFixes,
+        /// The command that creates a new plan.
+        replan: Fix,
     },
     /// The command line is invalid.
     Usage(String),
-    /// Any other error, with its rule, message and hints.
-    Ruled { rule: CommandRule, message: String, todo: Vec<String>, typed: TypedFixes },
+    /// Any other error.
+    Ruled(Problem<CommandRule>),
 }
 
 impl Failure {
-    pub fn ruled(rule: CommandRule, message: impl Into<String>) -> Self {
-        Self::with_fixes(rule, message.into(), Vec::new())
-    }
-
-    pub(super) fn with_fixes(rule: CommandRule, message: String, fixes: Vec<Fix>) -> Self {
-        Self::Ruled { rule, message, todo: Fix::texts(&fixes), typed: TypedFixes(fixes) }
-    }
-
-    pub(super) fn of_problem(rule: CommandRule, problem: Problem) -> Self {
-        Self::with_fixes(rule, problem.observed, problem.fixes)
-    }
-
-    /// Returns the error's own fixes, or that of its rule if there are none.
-    fn fixes(&self) -> Vec<Fix> {
-        match self {
-            Self::Ruled { rule, todo, .. } if todo.is_empty() => vec![rule.fix()],
-            Self::Ruled { todo, typed, .. } => typed.of(todo),
-            Self::Usage(_) => vec![CommandRule::CommandLine.fix()],
-            Self::Spec(_) | Self::Stale { .. } | Self::Refused { .. } => Vec::new(),
-        }
-    }
-
-    pub(super) fn stale(differences: Vec<String>, replan: Fix) -> Self {
-        Self::Stale { differences, anew: replan.to_string(), typed: TypedFixes(vec![replan]) }
+    pub fn ruled(rule: CommandRule, problem: impl Into<Problem>) -> Self {
+        Self::Ruled(problem.into().or_fix(|| rule.fix()).under(rule))
     }
 
     pub(super) fn hinted(rule: CommandRule, message: impl Into<String>, fix: impl Into<Fix>) -> Self {
-        Self::with_fixes(rule, message.into(), vec![fix.into()])
+        Self::ruled(rule, Problem::observed(message).fix(fix))
     }
 
     pub(super) fn of_spec(found: Vec<Diagnostic>) -> Self {
@@ -76,43 +53,39 @@ impl Failure {
     }
 
     /// Adds the current command's options to the suggested commands.
-    pub fn with_options(self, again: &Again) -> Self {
-        let fixes = self.fixes();
-        match self {
-            Self::Ruled { rule, message, .. } => Self::with_fixes(rule, message, again.complete_all(fixes)),
-            Self::Refused { cluster, mut refusals, follows_changes } => {
-                for refusal in &mut refusals {
-                    refusal.set_fix(again.complete(refusal.typed_fix()));
-                }
-                Self::Refused { cluster, refusals, follows_changes }
-            }
-            Self::Stale { differences, anew, typed } => Self::stale(differences, again.complete(typed.of_one(&anew))),
-            Self::Spec(_) | Self::Usage(_) => self,
+    pub fn with_options(mut self, again: &Again) -> Self {
+        match &mut self {
+            Self::Ruled(problem) => again.complete_problem(problem),
+            Self::Refused { refusals, .. } => refusals.iter_mut().for_each(|refusal| again.complete_problem(refusal)),
+            Self::Stale { replan, .. } => *replan = again.complete(replan.clone()),
+            Self::Spec(_) | Self::Usage(_) => {}
         }
+        self
     }
 
     /// Summarizes the failure for the drift service, which keeps running. For an invalid spec, only the first error is
     /// kept.
     pub fn summarize(&self) -> Trouble {
-        let (rule, seen, todo) = match self {
+        match self {
             Self::Spec(reports) => {
                 let first = reports.first();
                 let rule = first.and_then(|report| report.code()).map(|rule| rule.to_string()).unwrap_or_default();
                 let what = first.map(ToString::to_string).unwrap_or_default();
-                let todo = fix!("run ", quorate!("validate"), " to see all errors and their locations");
-                return Trouble::new(rule, format!("the spec is not valid: {what}"), vec![todo]);
+                Problem::observed(format!("the spec is not valid: {what}"))
+                    .fix(fix!("run ", quorate!("validate"), " to see all errors and their locations"))
+                    .under(RuleId::named(&rule))
             }
             Self::Refused { refusals, .. } if let Some(first) = refusals.iter().min() => {
-                return Trouble::new(first.rule.clone(), first.seen.clone(), vec![first.typed_fix()]);
+                Problem::observed(&first.observed).fix(first.joined_fix()).under(first.rule.clone())
             }
-            Self::Refused { cluster, .. } => {
-                (CommandRule::StepDone, format!("the plan for cluster {cluster} was refused"), vec![])
+            Self::Refused { cluster, .. } => Problem::observed(format!("the plan for cluster {cluster} was refused"))
+                .under(CommandRule::StepDone.into()),
+            Self::Stale { differences, .. } => {
+                Problem::observed(differences.join("; ")).under(CommandRule::SavedPlanHolds.into())
             }
-            Self::Stale { differences, .. } => (CommandRule::SavedPlanHolds, differences.join("; "), vec![]),
-            Self::Usage(message) => (CommandRule::CommandLine, message.clone(), self.fixes()),
-            Self::Ruled { rule, message, .. } => (*rule, message.clone(), self.fixes()),
-        };
-        Trouble::new(rule.name().to_owned(), seen, todo)
+            Self::Usage(message) => Self::ruled(CommandRule::CommandLine, message.as_str()).summarize(),
+            Self::Ruled(problem) => problem.clone().under(problem.rule.into()),
+        }
     }
 
     /// Prints the failure: as JSON on standard output if `-json` is set, and otherwise as text on standard error.
@@ -132,12 +105,8 @@ impl Failure {
                 crate::view::later_refusals_text(cluster, refusals, style)
             }
             Self::Refused { cluster, refusals, .. } => refusals_text(cluster, refusals, style),
-            Self::Stale { differences, anew, typed } => stale_plan_text(differences, typed.of_one(anew), style),
-            Self::Usage(message) => {
-                let rule = CommandRule::CommandLine;
-                failure_text(message, &self.fixes(), rule.name(), style)
-            }
-            Self::Ruled { rule, message, .. } => failure_text(message, &self.fixes(), rule.name(), style),
+            Self::Stale { differences, replan } => stale_plan_text(differences, replan.clone(), style),
+            Self::Usage(_) | Self::Ruled(_) => failure_text(&self.summarize(), style),
         }
     }
 
@@ -146,11 +115,7 @@ impl Failure {
             Self::Spec(reports) => diagnostics_json(diagnostics(reports)),
             Self::Refused { cluster, refusals, .. } => refusals_json(cluster, refusals),
             Self::Stale { differences, .. } => stale_json(differences),
-            Self::Usage(message) => {
-                let rule = CommandRule::CommandLine;
-                error_json(message, &Fix::texts(&self.fixes()), Some(rule.name()))
-            }
-            Self::Ruled { rule, message, .. } => error_json(message, &Fix::texts(&self.fixes()), Some(rule.name())),
+            Self::Usage(_) | Self::Ruled(_) => error_json(&self.summarize()),
         }
     }
 }
@@ -226,7 +191,7 @@ pub(super) fn session_failure(error: SessionError, session: &Session) -> Failure
 pub fn failure_of(error: SessionError) -> Failure {
     match error {
         SessionError::Spec(diagnostics) => Failure::of_spec(diagnostics.0),
-        SessionError::Stale(differences) => Failure::stale(differences, fix!(quorate!("plan", "-out=FILE"))),
+        SessionError::Stale(differences) => Failure::Stale { differences, replan: fix!(quorate!("plan", "-out=FILE")) },
         SessionError::Refused(refusals) => {
             Failure::Refused { cluster: String::new(), refusals, follows_changes: false }
         }
@@ -234,7 +199,7 @@ pub fn failure_of(error: SessionError) -> Failure {
             let explained = error.explained();
             // Errors that carry their own rule were handled above.
             let rule = error.rule().unwrap_or(CommandRule::StepDone);
-            Failure::with_fixes(rule, explained.observed, explained.fixes)
+            Failure::ruled(rule, explained)
         }
     }
 }
@@ -252,8 +217,6 @@ pub fn reports(mut found: Vec<Diagnostic>) -> Vec<miette::Report> {
 }
 
 pub(super) fn report_output_error(screen: &Screen, why: &str) {
-    let rule = CommandRule::FileUsable;
-    let message = format!("cannot write to standard output: {why}");
-    let text = failure_text(&message, &[rule.fix()], rule.name(), screen.err_terminal.style);
-    screen.err.write(&text);
+    let failure = Failure::ruled(CommandRule::FileUsable, format!("cannot write to standard output: {why}"));
+    screen.err.write(&failure.text(screen));
 }

@@ -87,9 +87,9 @@ impl<'a> TerminalFrontend<'a> {
     }
 
     /// Prints a notice between runs.
-    fn notice(&self, text: String) {
+    fn notice(&self, text: impl Into<crate::units::Problem>) {
         let reporter = self.context.screen.reporter(None);
-        reporter.event(&Event::Notice { text });
+        reporter.event(&Event::notice(text));
         reporter.close();
     }
 }
@@ -179,7 +179,7 @@ impl Frontend for TerminalFrontend<'_> {
                 }
                 // This is the one warning about what to do after the run, and the plan may have scrolled away.
                 for note in approved.warnings.iter().filter(|note| note.is(PlanRule::OldAddress)) {
-                    self.notice(note.text.clone());
+                    self.notice(note.clone().under(()));
                 }
             }
         }

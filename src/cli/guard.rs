@@ -4,7 +4,7 @@ use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind, set_hook};
 
 use super::exit::Exit;
 use crate::session::CommandRule;
-use crate::units::{Fix, fix, quorate};
+use crate::units::{Fix, Problem, fix, quorate};
 use crate::view::{Output, Style, Terminal, failure_text};
 
 /// Runs the program and reports any panic. A panic that ends the program exits with 1.
@@ -35,7 +35,7 @@ fn bug_text(what: &str, place: &str, style: Style) -> String {
             env!("CARGO_PKG_REPOSITORY")
         )),
     ];
-    failure_text(&message, &todo, CommandRule::NoBug.name(), style)
+    failure_text(&Problem::observed(message).fixes(todo).under(CommandRule::NoBug.into()), style)
 }
 
 #[cfg(test)]

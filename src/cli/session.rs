@@ -219,7 +219,7 @@ pub(super) async fn prepare_saved(context: &Context, session: &mut Session, plan
 fn saved_plan_failure(error: SessionError, session: &Session, plan: &Plan) -> Failure {
     match session_failure(error, session) {
         Failure::Stale { differences, .. } => {
-            Failure::stale(differences, fix!(quorate!(plan.made_by_words(), "-out=FILE")))
+            Failure::Stale { differences, replan: fix!(quorate!(plan.made_by_words(), "-out=FILE")) }
         }
         other => other,
     }

@@ -10,8 +10,8 @@ use super::definition::definition;
 use super::failure::Failure;
 use super::{again, var_flag};
 use crate::session::CommandRule;
-use crate::spec::{did_you_mean, listed, quoted};
-use crate::units::{ConstFix, Fix, Invocation, const_fix, fix};
+use crate::spec::{did_you_mean, quoted};
+use crate::units::{ConstFix, Fix, Invocation, Problem, const_fix, fix, listed};
 
 /// Options that users know from Terraform, each with a hint about quorate's equivalent.
 const FOREIGN_OPTIONS: [(&str, ConstFix); 10] = [
@@ -66,7 +66,8 @@ pub fn failure(error: &clap::Error, argv: &[OsString]) -> Failure {
     let typed = Typed::new(argv);
     let (message, mut todo) = typed.describe(error);
     todo.push(fix!("run ", typed.invocation().with_args(["-help".to_owned()]), " for usage"));
-    Failure::with_fixes(CommandRule::CommandLine, message, todo).with_options(&again::program(typed.chdir()))
+    Failure::ruled(CommandRule::CommandLine, Problem::observed(message).fixes(todo))
+        .with_options(&again::program(typed.chdir()))
 }
 
 fn suggest(hints: &str) -> Fix {
@@ -147,7 +148,7 @@ impl Typed {
             ErrorKind::InvalidSubcommand => {
                 let word = text(ContextKind::InvalidSubcommand);
                 let hints = match FOREIGN_COMMANDS.iter().find(|(name, _)| *name == word && self.name == "quorate") {
-                    Some((_, alternatives)) => vec![Fix::from(*alternatives)],
+                    Some((_, alternatives)) => vec![alternatives()],
                     None => did_you_mean(&word, self.command.get_subcommands().map(Command::get_name))
                         .map(suggest)
                         .into_iter()
@@ -191,8 +192,7 @@ impl Typed {
                     Some(why) => format!("{argument} cannot be {value}: {why}"),
                     None => format!("{argument} cannot be {value}"),
                 };
-                let known = listed(known.iter().map(String::as_str));
-                (message, if known.is_empty() { vec![] } else { vec![fix!("use one of: {known}")] })
+                (message, if known.is_empty() { vec![] } else { vec![fix!("use one of: ", listed(known))] })
             }
             ErrorKind::TooManyValues => {
                 let value = quoted(&text(ContextKind::InvalidValue));
@@ -200,7 +200,7 @@ impl Typed {
             }
             ErrorKind::MissingRequiredArgument => {
                 let missing: Vec<String> = texts(error, ContextKind::InvalidArg).iter().map(|one| plain(one)).collect();
-                (format!("{name} requires {}", listed(missing.iter().map(String::as_str))), vec![])
+                (format!("{name} requires {}", listed(missing.iter())), vec![])
             }
             ErrorKind::ArgumentConflict => {
                 let one = plain(&rejected);
@@ -209,7 +209,7 @@ impl Typed {
                 match others.as_slice() {
                     [] => (format!("{one} cannot be used with the other arguments"), vec![]),
                     [same] if *same == one => (format!("{one} was given more than once"), vec![]),
-                    _ => (format!("{one} cannot be used with {}", listed(others.iter().map(String::as_str))), vec![]),
+                    _ => (format!("{one} cannot be used with {}", listed(others.iter())), vec![]),
                 }
             }
             // For rare errors, use the first line of clap's message.
@@ -224,7 +224,7 @@ impl Typed {
     /// Returns the hint for another tool's option, or otherwise suggests a similar option.
     fn alternatives(&self, option: &str) -> Vec<Fix> {
         match FOREIGN_OPTIONS.iter().find(|(name, _)| *name == option) {
-            Some((_, alternatives)) => vec![Fix::from(*alternatives)],
+            Some((_, alternatives)) => vec![alternatives()],
             None => {
                 let names = self.command.get_arguments().filter_map(|argument| argument.get_long());
                 did_you_mean(option, names).map(|hints| suggest(&format!("-{hints}"))).into_iter().collect()
@@ -278,7 +278,7 @@ mod tests {
         let error = definition().try_get_matches_from(&argv).unwrap_err();
         let (message, todo) = Typed::new(&argv).describe(&error);
         assert_eq!(message, "-cluster must come after the command");
-        assert_eq!(Fix::texts(&todo), ["run `quorate status -cluster=x`"]);
+        assert_eq!(todo, ["run `quorate status -cluster=x`".into()]);
     }
 
     #[test]
@@ -290,7 +290,7 @@ mod tests {
         ] {
             let argv: Vec<OsString> = line.split(' ').map(OsString::from).collect();
             let error = definition().try_get_matches_from(&argv).unwrap_err();
-            let Failure::Ruled { todo, .. } = failure(&error, &argv) else { panic!("{line}") };
+            let todo: Vec<String> = failure(&error, &argv).summarize().fixes.iter().map(Fix::to_string).collect();
             assert!(todo[0].ends_with(suggested), "{line}: {todo:?}");
         }
     }

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 
 use super::failure::Failure;
 use crate::session::CommandRule;
-use crate::units::Fix;
+use crate::units::{Fix, Problem};
 
 pub const HINT: &str = "write each variable as one argument, in quotes if it has spaces: -var 'NAME=VALUE'";
 
@@ -14,10 +14,10 @@ pub fn split(text: &str, number: usize) -> Result<(&str, &str), Failure> {
     let is_name = |name: &str| hcl_edit::Ident::try_new(name).is_ok();
     let parts = text.split_once('=').map(|(name, value)| (name.trim(), value));
     parts.filter(|(name, _)| is_name(name)).ok_or_else(|| {
-        Failure::with_fixes(
+        Failure::ruled(
             CommandRule::CommandLine,
-            format!("-var number {number} is not of the form NAME=VALUE"),
-            vec![Fix::from(HINT)],
+            Problem::observed(format!("-var number {number} is not of the form NAME=VALUE"))
+                .fixes(vec![Fix::from(HINT)]),
         )
     })
 }
@@ -60,7 +60,9 @@ mod tests {
         let argv = with_double_dashes(["quorate"].into_iter().chain(line.split('|')).map(OsString::from).collect());
         let failure =
             check(&argv).err().or_else(|| definition::parse(&argv).err().map(|error| typed::failure(&error, &argv)));
-        let Some(Failure::Ruled { message, todo, .. }) = failure else { panic!("{line} is accepted") };
+        let Some(Failure::Ruled(problem)) = failure else { panic!("{line} is accepted") };
+        let todo: Vec<String> = problem.fixes.iter().map(ToString::to_string).collect();
+        let message = problem.observed;
         format!("{message}\n{}", todo.join("\n"))
     }
 

@@ -6,7 +6,7 @@ use crate::facts::inventory::KeyUsage;
 use crate::health::capacity;
 use crate::health::catalogue::DoctorCheck;
 use crate::health::causes::{Cure, CureStep, HostAction, RepairCommand};
-use crate::units::{Bytes, Span, quorate};
+use crate::units::{Bytes, Problem, Span, quorate};
 
 /// etcd's alerts warn of a database that will be full within this time.
 const GROWTH_HORIZON: Span = Span::from_secs(4 * 3600);
@@ -23,12 +23,9 @@ pub(super) fn findings(input: &DoctorInput<'_>, members: &[Measured], keys: Opti
 
 fn warning(check: DoctorCheck, summary: String, measured: String, threshold: &str, cures: Vec<Cure>) -> DoctorFinding {
     DoctorFinding {
-        check,
+        problem: Problem::new(threshold, measured).about(summary).under(check),
         severity: check.severity(),
         members: Vec::new(),
-        summary,
-        measured,
-        threshold: threshold.to_owned(),
         cures,
     }
 }

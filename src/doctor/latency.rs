@@ -10,7 +10,7 @@ use crate::facts::survey::Survey;
 use crate::health::catalogue::{DoctorCheck, DoctorSeverity};
 use crate::health::causes::{Cure, CureStep, HostAction};
 use crate::health::elections::{ELECTIONS_IN_WINDOW, SlowMember, slow_member};
-use crate::units::{MemberName, quorate};
+use crate::units::{MemberName, Problem, quorate};
 
 /// Limits for the 99th percentile.
 #[derive(Clone, Copy)]
@@ -86,12 +86,11 @@ fn disk(member: &Measured) -> Option<DoctorFinding> {
     let name = &member.name;
     let text = format!("give {name} a faster disk of its own, or move other writers off its disk");
     Some(DoctorFinding {
-        check,
+        problem: Problem::new(threshold.join("; "), measured.join("; "))
+            .about(format!("the disk of {name} is slow"))
+            .under(check),
         severity,
         members: vec![name.clone()],
-        summary: format!("the disk of {name} is slow"),
-        measured: measured.join("; "),
-        threshold: threshold.join("; "),
         cures: vec![Cure::of([CureStep::on_hosts(HostAction::SpeedUp, [name], text)])],
     })
 }
@@ -113,11 +112,10 @@ fn round_trips(links: &[Link]) -> Vec<DoctorFinding> {
         }
         let text = "check the route between their hosts for distance, congestion and packet loss";
         findings.push(DoctorFinding {
-            check: DoctorCheck::RoundTrip,
+            problem: Problem::new(ROUND_TRIP.describe(), format!("round trip {}", latency.describe()))
+                .about(format!("the link between {} is slow", names(&members)))
+                .under(DoctorCheck::RoundTrip),
             severity,
-            summary: format!("the link between {} is slow", names(&members)),
-            measured: format!("round trip {}", latency.describe()),
-            threshold: ROUND_TRIP.describe(),
             cures: vec![Cure::of([CureStep::on_hosts(HostAction::RepairNetwork, &members, text)])],
             members,
         });
@@ -143,16 +141,14 @@ fn timeouts(input: &DoctorInput<'_>, survey: &Survey<'_>, links: &[Link]) -> Opt
     let election = election.to_string();
     let edit = CureStep::settings(input.cluster, &[("heartbeat-interval", &heartbeat), (OPTION, &election)]);
     Some(DoctorFinding {
-        check: DoctorCheck::Timeouts,
+        problem: Problem::new(
+            format!("at least {ROUND_TRIPS_PER_ELECTION_TIMEOUT} round trips"),
+            format!("{OPTION} {}, slowest round trip p50 {}", format_latency(timeout), format_latency(round_trip)),
+        )
+        .about("the election timeout is too short for the network")
+        .under(DoctorCheck::Timeouts),
         severity: DoctorCheck::Timeouts.severity(),
         members: Vec::new(),
-        summary: "the election timeout is too short for the network".to_owned(),
-        measured: format!(
-            "{OPTION} {}, slowest round trip p50 {}",
-            format_latency(timeout),
-            format_latency(round_trip)
-        ),
-        threshold: format!("at least {ROUND_TRIPS_PER_ELECTION_TIMEOUT} round trips"),
         cures: vec![Cure::of([edit, CureStep::apply([])]).when("if the network cannot be made faster")],
     })
 }
@@ -168,22 +164,24 @@ fn elections(survey: &Survey<'_>, members: &[Measured]) -> Option<DoctorFinding>
         None => CureStep::command(quorate!("doctor", "-for=5m")),
     };
     Some(DoctorFinding {
-        check: DoctorCheck::Elections,
+        problem: Problem::new(
+            format!("fewer than {ELECTIONS_IN_WINDOW} in 15 minutes"),
+            format!(
+                "{changes} during the sample{}",
+                culprit.as_ref().map(|slow| format!("; {}", slow.evidence)).unwrap_or_default()
+            ),
+        )
+        .about(format!(
+            "the leader changed{}",
+            culprit.as_ref().map(|slow| format!(", and {} is slow", slow.name)).unwrap_or_default()
+        ))
+        .under(DoctorCheck::Elections),
         severity: if changes >= ELECTIONS_IN_WINDOW {
             DoctorSeverity::Critical
         } else {
             DoctorCheck::Elections.severity()
         },
         members: culprit.iter().map(|slow| slow.name.clone()).collect(),
-        summary: format!(
-            "the leader changed{}",
-            culprit.as_ref().map(|slow| format!(", and {} is slow", slow.name)).unwrap_or_default()
-        ),
-        measured: format!(
-            "{changes} during the sample{}",
-            culprit.map(|slow| format!("; {}", slow.evidence)).unwrap_or_default()
-        ),
-        threshold: format!("fewer than {ELECTIONS_IN_WINDOW} in 15 minutes"),
         cures: vec![Cure::of([cure]).when("unless a member was restarted")],
     })
 }
@@ -195,11 +193,10 @@ fn slow_applies(members: &[Measured], slow: &[MemberName]) -> Option<DoctorFindi
     let members: Vec<MemberName> = affected().map(|member| member.name.clone()).collect();
     let text = "find the requests under \"took too long\" in the log. Page large reads, or add CPU";
     Some(DoctorFinding {
-        check: DoctorCheck::SlowApplies,
+        problem: Problem::new("100 ms for each, by default", format!("{most} slow requests during the sample"))
+            .about(format!("requests are slow to apply on {}", names(&members)))
+            .under(DoctorCheck::SlowApplies),
         severity: DoctorCheck::SlowApplies.severity(),
-        summary: format!("requests are slow to apply on {}", names(&members)),
-        measured: format!("{most} slow requests during the sample"),
-        threshold: "100 ms for each, by default".to_owned(),
         cures: vec![Cure::of([CureStep::on_hosts(HostAction::ReadLog, &members, text)])],
         members,
     })
@@ -219,11 +216,13 @@ fn clocks(members: &[Measured]) -> Option<DoctorFinding> {
     clocks.retain(|(_, clock)| clock.ahead_ms.abs_diff(median.ahead_ms) >= spread.unsigned_abs() / 2);
     let members: Vec<MemberName> = clocks.into_iter().map(|(name, _)| name.clone()).collect();
     Some(DoctorFinding {
-        check: DoctorCheck::Clocks,
+        problem: Problem::new(
+            "within 1 s",
+            format!("{} apart", format_latency(Duration::from_millis(spread.unsigned_abs()))),
+        )
+        .about(format!("the clock of {} differs from the others", names(&members)))
+        .under(DoctorCheck::Clocks),
         severity: DoctorCheck::Clocks.severity(),
-        summary: format!("the clock of {} differs from the others", names(&members)),
-        measured: format!("{} apart", format_latency(Duration::from_millis(spread.unsigned_abs()))),
-        threshold: "within 1 s".to_owned(),
         cures: vec![Cure::of([CureStep::on_hosts(
             HostAction::SetClock,
             &members,

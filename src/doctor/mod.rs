@@ -1,6 +1,7 @@
 //! Explains a slow or growing cluster from two observations and one snapshot. No I/O and no clock.
 
 mod database;
+mod finding;
 mod latency;
 mod measure;
 #[cfg(test)]
@@ -10,6 +11,7 @@ mod upkeep;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+pub(crate) use finding::DoctorFinding;
 pub(crate) use latency::{COMMIT, FSYNC, Limits, ROUND_TRIP};
 pub(crate) use measure::{ClockOffset, Latency, Link, Measured, format_latency};
 use serde::Serialize;
@@ -70,19 +72,6 @@ pub(crate) struct Keys {
     pub usage: KeyUsage,
 }
 
-#[derive(Debug, Clone, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub(crate) struct DoctorFinding {
-    pub check: DoctorCheck,
-    pub severity: DoctorSeverity,
-    /// The members at fault. Empty for the whole cluster.
-    pub members: Vec<MemberName>,
-    pub summary: String,
-    pub measured: String,
-    pub threshold: String,
-    pub cures: Vec<Cure>,
-}
-
 impl DoctorReport {
     pub fn is_healthy(&self) -> bool {
         self.status.is_healthy() && self.findings.iter().all(|finding| finding.severity == DoctorSeverity::Advice)
@@ -122,8 +111,9 @@ pub(crate) fn examine(input: &DoctorInput<'_>, status: Status, keys: Result<Keys
     findings.extend(upkeep::findings(input, &survey, usage));
     findings.extend(exposure.as_ref().and_then(|exposure| upkeep::exposure(input, exposure)));
     if input.cluster.runtime.best_access() == MemberAccess::Host {
-        let is_about_disk =
-            |finding: &&mut DoctorFinding| matches!(finding.check, DoctorCheck::WalFsync | DoctorCheck::BackendCommit);
+        let is_about_disk = |finding: &&mut DoctorFinding| {
+            matches!(finding.problem.rule, DoctorCheck::WalFsync | DoctorCheck::BackendCommit)
+        };
         for finding in findings.iter_mut().filter(is_about_disk) {
             finding.cures.push(Cure::move_data(&finding.members).when("once a faster disk is mounted"));
         }
@@ -143,5 +133,5 @@ pub(crate) fn examine(input: &DoctorInput<'_>, status: Status, keys: Result<Keys
 }
 
 fn names(members: &[MemberName]) -> String {
-    crate::spec::listed(members.iter().map(MemberName::as_str))
+    crate::units::listed(members)
 }

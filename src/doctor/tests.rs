@@ -66,7 +66,7 @@ impl Case {
     fn finds(&self, expected: &[(DoctorCheck, DoctorSeverity, &str)]) -> DoctorReport {
         let report = self.report();
         let found: Vec<_> =
-            report.findings.iter().map(|it| (it.check, it.severity, super::names(&it.members))).collect();
+            report.findings.iter().map(|it| (it.problem.rule, it.severity, super::names(&it.members))).collect();
         let expected: Vec<_> =
             expected.iter().map(|(check, severity, names)| (*check, *severity, (*names).to_owned())).collect();
         assert_eq!(found, expected, "{}", doctor_text(&report, true, Style::plain(100)));
@@ -100,7 +100,7 @@ fn a_slow_link_is_named_once_and_needs_longer_timeouts() {
     };
     let expected = [
         (DoctorCheck::RoundTrip, DoctorSeverity::Warning, "m1 and m3"),
-        (DoctorCheck::Timeouts, DoctorSeverity::Warning, ""),
+        (DoctorCheck::Timeouts, DoctorSeverity::Warning, "none"),
     ];
     let report = case(|it| slow(slow(it, "m1", "m3"), "m3", "m1")).finds(&expected);
     assert!(
@@ -131,7 +131,7 @@ fn growth_and_free_pages() {
     };
     let growing = Case { before: sized(quiet("3.5.37"), 1038, 1038), ..case(|it| sized(it, 1048, 1048)) };
     assert_eq!(
-        growing.finds(&[(DoctorCheck::Growth, DoctorSeverity::Warning, "")]).members[0].seconds_to_quota,
+        growing.finds(&[(DoctorCheck::Growth, DoctorSeverity::Warning, "none")]).members[0].seconds_to_quota,
         Some(1000)
     );
     let compacted = Case { before: growing.before, ..case(|it| sized(it, 1048, 100)) };
@@ -144,7 +144,7 @@ fn a_busy_key_is_named_and_stays_text() {
     let key = Usage { name, keys: 1, revisions: 900, live: Bytes(9), history: Bytes::mebi(90) };
     let keys =
         KeyUsage { total: key.clone(), busiest: vec![key.clone()], most_history: Some(key), ..KeyUsage::default() };
-    let report = Case { keys, ..case(|it| it) }.finds(&[(DoctorCheck::BusyKey, DoctorSeverity::Warning, "")]);
+    let report = Case { keys, ..case(|it| it) }.finds(&[(DoctorCheck::BusyKey, DoctorSeverity::Warning, "none")]);
     let text = doctor_text(&report, false, Style::plain(100));
     let html = doctor_html(&report).unwrap();
     assert!(text.contains("/jobs/<script>") && !text.contains('\u{1b}'), "{text}");
@@ -156,11 +156,11 @@ fn upkeep_is_advice_unless_the_release_is_known_to_be_bad() {
     let uncompacted =
         || case(|it| it.every_facts(|facts| facts.options.retain(|it| !it.name.starts_with("auto-comp"))));
     let expected = [
-        (DoctorCheck::AutoCompaction, DoctorSeverity::Advice, ""),
-        (DoctorCheck::BackupRecent, DoctorSeverity::Advice, ""),
+        (DoctorCheck::AutoCompaction, DoctorSeverity::Advice, "none"),
+        (DoctorCheck::BackupRecent, DoctorSeverity::Advice, "none"),
     ];
     assert!(Case { backup_at: "2025-12-01T00:00:00Z", ..uncompacted() }.finds(&expected).is_healthy());
     Case { keys: KeyUsage { is_kubernetes: true, ..KeyUsage::default() }, ..uncompacted() }.finds(&[]);
     let first = case(|_| quiet("3.5.1")).report().findings.remove(0);
-    assert_eq!((first.check, first.severity), (DoctorCheck::KnownDefect, DoctorSeverity::Warning));
+    assert_eq!((first.problem.rule, first.severity), (DoctorCheck::KnownDefect, DoctorSeverity::Warning));
 }

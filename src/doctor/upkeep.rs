@@ -12,7 +12,7 @@ use crate::health::exposure::Exposure;
 use crate::health::pods::crowded_node;
 use crate::knowledge::{Defect, Weight};
 use crate::spec::model::ExposurePolicy;
-use crate::units::{Age, Version, quorate};
+use crate::units::{Age, Problem, Version, quorate};
 
 const RETENTION: &str = "auto-compaction-retention";
 const DEFAULT_BACKUP_AGE: Age = Age::from_days(1);
@@ -27,12 +27,14 @@ pub(super) fn findings(input: &DoctorInput<'_>, survey: &Survey<'_>, keys: Optio
         input.knowledge.defects(version).filter(has_own_finding).map(move |found| defect(input, version, found))
     });
     let compaction = auto_compaction(input, keys).map(|cure| DoctorFinding {
-        check: DoctorCheck::AutoCompaction,
+        problem: Problem::new(
+            "set, or the database grows until it reaches its quota",
+            format!("{RETENTION} is not set"),
+        )
+        .about("the history is never compacted, unless a client does it")
+        .under(DoctorCheck::AutoCompaction),
         severity: DoctorCheck::AutoCompaction.severity(),
         members: Vec::new(),
-        summary: "the history is never compacted, unless a client does it".to_owned(),
-        measured: format!("{RETENTION} is not set"),
-        threshold: "set, or the database grows until it reaches its quota".to_owned(),
         cures: vec![cure],
     });
     defects.chain(compaction).chain(backup(input)).chain(placement(survey)).collect()
@@ -42,11 +44,13 @@ fn placement(survey: &Survey<'_>) -> Option<DoctorFinding> {
     let node = crowded_node(survey)?;
     let text = "add a pod anti-affinity on kubernetes.io/hostname, and move one pod at a time, with its volume";
     Some(DoctorFinding {
-        check: DoctorCheck::NodesSpread,
+        problem: Problem::new(
+            format!("at least {} on other nodes", survey.quorum()),
+            format!("{} of {} voters are on it", node.members.len(), survey.voters()),
+        )
+        .about(format!("the cluster loses its quorum if node {} fails", node.name))
+        .under(DoctorCheck::NodesSpread),
         severity: DoctorCheck::NodesSpread.severity(),
-        summary: format!("the cluster loses its quorum if node {} fails", node.name),
-        measured: format!("{} of {} voters are on it", node.members.len(), survey.voters()),
-        threshold: format!("at least {} on other nodes", survey.quorum()),
         cures: vec![Cure::of([CureStep::on_hosts(HostAction::UseOwnTool, &node.members, text)])],
         members: node.members,
     })
@@ -81,15 +85,14 @@ pub(super) fn exposure(input: &DoctorInput<'_>, exposure: &Exposure) -> Option<D
     }
     let problem = exposure.problem()?;
     Some(DoctorFinding {
-        check: DoctorCheck::ReleaseExposure,
+        problem: Problem::new(problem.expected, problem.observed)
+            .about("the release exposes the cluster to known flaws")
+            .under(DoctorCheck::ReleaseExposure),
         severity: match input.policy.releases {
             ExposurePolicy::Advise => DoctorCheck::ReleaseExposure.severity(),
             ExposurePolicy::Warn => DoctorSeverity::Warning,
         },
         members: Vec::new(),
-        summary: "the release exposes the cluster to known flaws".to_owned(),
-        measured: problem.observed,
-        threshold: problem.expected,
         cures: exposure.supported.as_ref().or(exposure.patch.as_ref()).map(upgrade_to).into_iter().collect(),
     })
 }
@@ -97,16 +100,15 @@ pub(super) fn exposure(input: &DoctorInput<'_>, exposure: &Exposure) -> Option<D
 fn defect(input: &DoctorInput<'_>, version: &Version, defect: &Defect) -> DoctorFinding {
     let fixed = input.knowledge.latest(version.minor()).unwrap_or(&defect.use_instead);
     DoctorFinding {
-        check: DoctorCheck::KnownDefect,
+        problem: Problem::new(format!("{} or later", defect.use_instead), defect.fact.what.clone())
+            .about(format!("etcd {version} has a known defect ({})", defect.fact.name))
+            .under(DoctorCheck::KnownDefect),
         severity: if defect.weight == Weight::Refuse {
             DoctorSeverity::Warning
         } else {
             DoctorCheck::KnownDefect.severity()
         },
         members: Vec::new(),
-        summary: format!("etcd {version} has a known defect ({})", defect.fact.name),
-        measured: defect.fact.what.clone(),
-        threshold: format!("{} or later", defect.use_instead),
         cures: vec![upgrade_to(fixed)],
     }
 }
@@ -128,16 +130,15 @@ fn backup(input: &DoctorInput<'_>) -> Option<DoctorFinding> {
         }
     };
     Some(DoctorFinding {
-        check: DoctorCheck::BackupRecent,
+        problem: Problem::new(format!("at most {max_age} old"), measured)
+            .about("there is no recent backup")
+            .under(DoctorCheck::BackupRecent),
         severity: if input.policy.backup.is_some() {
             DoctorSeverity::Warning
         } else {
             DoctorCheck::BackupRecent.severity()
         },
         members: Vec::new(),
-        summary: "there is no recent backup".to_owned(),
-        measured,
-        threshold: format!("at most {max_age} old"),
         cures: vec![Cure::of([CureStep::command(quorate!("backup"))])],
     })
 }

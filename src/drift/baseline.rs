@@ -350,7 +350,7 @@ pub fn options(input: &Input<'_>, member: &SurveyedMember<'_>, facts: &MemberFac
     };
     let differing = undeclared.filter(|name| before.options.get(*name) != now.get(*name)).map(|name| {
         let declared = format!("{}, as of {}", describe(name, before.options.get(name)), before.seen_at.whole_second());
-        Problem::new(declared, describe(name, now.get(name))).about(name).fix(REVERT_OR_ACCEPT_HINT)
+        Problem::new(declared, describe(name, now.get(name))).about(name).fix(REVERT_OR_ACCEPT_HINT())
     });
     Ok(differing.collect())
 }

@@ -17,7 +17,7 @@ pub struct Key {
 
 impl Key {
     pub fn of(finding: &Finding) -> Self {
-        Self { check: finding.check, member: finding.member.clone(), subject: finding.subject.clone() }
+        Self { check: finding.rule, member: finding.member.clone(), subject: finding.subject.clone() }
     }
 }
 
@@ -136,14 +136,14 @@ mod tests {
         assert!(change(&notified, Ok(&down)).is_none());
         let back = change(&notified, Ok(&up));
         assert_eq!((back.appeared.len(), back.gone.len()), (0, 1));
-        assert_eq!(back.gone[0].check, Check::MemberRunning);
+        assert_eq!(back.gone[0].rule, Check::MemberRunning);
     }
 
     #[test]
     fn rewording_a_finding_is_not_a_change() {
         let mut later = drift(healthy("3.5.37").down("m3"));
         let before = heard(&Notified::default(), Ok(&later));
-        later.findings[0].found = "in other words".to_owned();
+        later.findings[0].observed = "in other words".to_owned();
         assert!(change(&before, Ok(&later)).is_none());
         later.findings[0].subject = "another".to_owned();
         let change = change(&before, Ok(&later));
@@ -162,11 +162,11 @@ mod tests {
         let notified = heard(&Notified::default(), Ok(&before));
         let stopped = change(&notified, Ok(&down));
         assert!(stopped.gone.is_empty(), "{:?}", stopped.gone);
-        assert_eq!(stopped.appeared.iter().map(|finding| finding.check).collect::<Vec<_>>(), [Check::MemberRunning]);
+        assert_eq!(stopped.appeared.iter().map(|finding| finding.rule).collect::<Vec<_>>(), [Check::MemberRunning]);
         let notified_again = heard(&notified, Ok(&down));
         let back = change(&notified_again, Ok(&before));
         assert!(back.appeared.is_empty(), "{:?}", back.appeared);
-        assert_eq!(back.gone.iter().map(|finding| finding.check).collect::<Vec<_>>(), [Check::MemberRunning]);
+        assert_eq!(back.gone.iter().map(|finding| finding.rule).collect::<Vec<_>>(), [Check::MemberRunning]);
     }
 
     #[test]
@@ -187,7 +187,7 @@ mod tests {
             let mut during = drift(situation);
             during.mute(&scope);
             let appeared = change(&Notified::default(), Ok(&during)).appeared;
-            appeared.iter().filter(|finding| finding.check == Check::MemberRunning).count()
+            appeared.iter().filter(|finding| finding.rule == Check::MemberRunning).count()
         };
         let one = healthy("3.5.37").down("m3");
         let two = healthy("3.5.37").down("m2").down("m3");

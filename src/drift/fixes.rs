@@ -4,7 +4,7 @@ use super::{Check, Finding};
 use crate::facts::inventory::Inventory;
 use crate::facts::swap_markers::{Notes, notes};
 use crate::health::causes::Cause;
-use crate::units::{Fix, fix};
+use crate::units::fix;
 
 /// These findings make every `plan` and `apply` refuse.
 const BLOCK_APPLY: [Check; 2] = [Check::NoForcedCluster, Check::LogThere];
@@ -24,19 +24,11 @@ const FIXED_BY_APPLY: [Check; 9] = [
 /// Finishing a data swap requires access to every host and member.
 const FIXED_DURING_SWAP: [Check; 3] = [Check::ReplacementUnderWay, Check::HostReachable, Check::LetIn];
 
-/// A finding that has no fix yet.
-#[derive(Debug)]
-pub(super) struct Unadvised {
-    pub finding: Finding,
-    /// What the check itself proposes.
-    pub proposed: Option<Fix>,
-}
-
-pub(super) fn advise(found: Vec<Unadvised>, causes: &[Cause], inventory: &Inventory) -> Vec<Finding> {
+pub(super) fn advise(found: Vec<Finding>, causes: &[Cause], inventory: &Inventory) -> Vec<Finding> {
     let is_swapping = notes(inventory) != Notes::None;
-    let blocker = found.iter().map(|one| one.finding.check).find(|check| BLOCK_APPLY.contains(check));
-    let advise = |Unadvised { mut finding, proposed }| {
-        let check = finding.check;
+    let blocker = found.iter().map(|one| one.rule).find(|check| BLOCK_APPLY.contains(check));
+    let advise = |mut finding: Finding| {
+        let check = finding.rule;
         let fix = match finding.cause(causes) {
             Some(cause) => cause.fix(),
             // Some members have old data and some new, so one that is started may serve data that is about to be discarded.
@@ -45,7 +37,7 @@ pub(super) fn advise(found: Vec<Unadvised>, causes: &[Cause], inventory: &Invent
                 Check::ReplacementUnderWay.name(),
                 "); do not start the member manually"
             ),
-            None => proposed.unwrap_or_else(check.definition().fix),
+            None => finding.fix_or(check.definition().rule.fix),
         };
         finding.set_fix(match blocker {
             Some(blocker) if FIXED_BY_APPLY.contains(&check) => {

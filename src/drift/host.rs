@@ -47,8 +47,9 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>
     record(Check::DataDirAsDeclared, compared(Aspect::DataDir));
     record(Check::NextStart, next_start(input, member));
     record(Check::CertificateReadable, certificates(member, readable));
-    let with_peers = |own: Vec<Problem>| own.into_iter().chain(at_next_start(survey, member)).collect();
-    record(Check::CertificateValid, certificates(member, valid).map(with_peers));
+    record(Check::CertificateValid, certificates(member, valid));
+    // It needs the same files, so it is unknown or does not apply in the same cases.
+    record(Check::CaAtNextStart, certificates(member, |_| None).and(one(at_next_start(survey, member))));
     record(Check::CertificateLasts, certificates(member, |certificate| expires_soon(input, certificate)));
 }
 

@@ -1,17 +1,16 @@
 //! Collects the outcomes and findings of the checks.
 
-use super::fixes::Unadvised;
 use crate::drift::{Check, CheckResult, Finding, Outcome};
 use crate::facts::inventory::MemberView;
 use crate::health::{Judged, NotMade};
 use crate::spec::model::DriftPolicy;
-use crate::units::{MemberName, Problem, TypedFixes, one_line};
+use crate::units::{MemberName, Problem, one_line};
 
 #[derive(Debug)]
 pub struct Judge<'a> {
     policy: &'a DriftPolicy,
     checks: Vec<CheckResult>,
-    findings: Vec<Unadvised>,
+    findings: Vec<Finding>,
 }
 
 impl<'a> Judge<'a> {
@@ -47,26 +46,19 @@ impl<'a> Judge<'a> {
     }
 
     pub fn has_critical_finding(&self) -> bool {
-        self.findings.iter().any(|found| found.finding.severity == super::Severity::Critical)
+        self.findings.iter().any(|found| found.severity() == super::Severity::Critical)
     }
 
-    pub(super) fn finish(self) -> (Vec<CheckResult>, Vec<Unadvised>) {
+    pub(super) fn finish(self) -> (Vec<CheckResult>, Vec<Finding>) {
         (self.checks, self.findings)
     }
 }
 
-fn finding(check: Check, view: Option<&MemberView>, problem: Problem) -> Unadvised {
-    let proposed = problem.own_fix();
-    let finding = Finding {
-        check,
-        severity: check.severity(),
+fn finding(check: Check, view: Option<&MemberView>, problem: Problem) -> Finding {
+    Finding {
         member: view.map(|view| view.name.clone()),
-        subject: problem.subject,
         host: view.map(|view| view.host_label.clone()),
-        declared: problem.expected,
-        found: one_line(&problem.observed),
-        todo: String::new(),
-        typed: TypedFixes::default(),
-    };
-    Unadvised { finding, proposed }
+        observed: one_line(&problem.observed),
+        ..problem.under(check)
+    }
 }

@@ -87,8 +87,8 @@ fn replacement(input: &Input<'_>) -> Judged {
         Notes::One(_) | Notes::Wrong(_) => {
             let refusals = data_swap::refusals(input.inventory).into_iter();
             let text = |refusal: Refusal| {
-                Problem::new("no replacement of the cluster's data is in progress", &refusal.seen)
-                    .fix(fix!(refusal.typed_fix(), "; until then, do not start any member manually"))
+                Problem::new("no replacement of the cluster's data is in progress", &refusal.observed)
+                    .fix(fix!(refusal.joined_fix(), "; until then, do not start any member manually"))
             };
             Ok(refusals.map(text).collect())
         }

@@ -10,6 +10,7 @@ mod auth;
 mod baseline;
 pub mod change;
 mod cluster;
+mod finding;
 mod fixes;
 mod host;
 mod judge;
@@ -30,6 +31,7 @@ use std::collections::BTreeSet;
 
 pub use baseline::Baseline;
 pub(crate) use cluster::compares_hashes;
+pub use finding::Finding;
 use judge::Judge;
 use restart::RestartBlockers;
 use serde::{Deserialize, Serialize};
@@ -49,7 +51,7 @@ use crate::plan::commands::rebuild::outlook::RestoreOutlook;
 use crate::plan::commands::unattended::Owed;
 use crate::plan::model::ReleasePin;
 use crate::spec::model::{Cluster, DriftPolicy, ExposurePolicy, ToolPolicy};
-use crate::units::{ClusterName, Fix, MemberName, Timestamp, TypedFixes, Version};
+use crate::units::{ClusterName, MemberName, Timestamp, Version};
 
 /// The input of drift detection.
 #[derive(Clone, Copy)]
@@ -72,7 +74,7 @@ pub struct Memory {
     /// The latest backup of the cluster, or why the backups cannot be read.
     pub newest_backup: Result<Option<NewestBackup>, String>,
     /// What to do if the backups cannot be read.
-    pub backup_hints: Vec<String>,
+    pub backup_hints: Vec<crate::units::Fix>,
     /// The time up to which the change log can restore every write, or why it can restore nothing. `None` if the store is
     /// known to have no log.
     pub log_until: Option<Result<Timestamp, String>>,
@@ -188,27 +190,6 @@ pub enum Outcome {
     },
 }
 
-/// A difference from the spec, or a health problem.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct Finding {
-    pub check: Check,
-    pub severity: Severity,
-    pub member: Option<MemberName>,
-    /// The option, file or other member that the finding is about, if the check can have several findings. Otherwise
-    /// empty.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub subject: String,
-    /// The name of the member's host.
-    pub host: Option<String>,
-    /// What is declared or expected.
-    pub declared: String,
-    pub found: String,
-    pub todo: String,
-    #[serde(skip)]
-    pub typed: TypedFixes,
-}
-
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct CertificateEnd {
@@ -217,35 +198,6 @@ pub struct CertificateEnd {
     pub path: String,
     /// The expiry time, in RFC 3339 format.
     pub not_after: Timestamp,
-}
-
-impl PartialEq for Finding {
-    fn eq(&self, other: &Self) -> bool {
-        self.stored_fields() == other.stored_fields()
-    }
-}
-
-impl Eq for Finding {}
-
-impl Finding {
-    fn stored_fields(&self) -> impl Eq {
-        let Self { check, severity, member, subject, host, declared, found, todo, typed: _ } = self;
-        (check, severity, member, subject, host, declared, found, todo)
-    }
-
-    pub(crate) fn typed_fix(&self) -> Fix {
-        self.typed.of_one(&self.todo)
-    }
-
-    pub(crate) fn set_fix(&mut self, fix: Fix) {
-        self.todo = fix.to_string();
-        self.typed = TypedFixes(vec![fix]);
-    }
-
-    pub(crate) fn cause<'c>(&self, causes: &'c [Cause]) -> Option<&'c Cause> {
-        let of_all = causes.iter().find(|cause| cause.kind.explains_everything());
-        of_all.or_else(|| causes::cause_of(causes, self.check.symptom()?, self.member.as_ref()))
-    }
 }
 
 /// Keeps the causes that show in a finding. The others are ignored by the spec, or no matter of health.
@@ -270,7 +222,7 @@ impl Drift {
     }
 
     pub fn count(&self, severity: Severity) -> usize {
-        self.findings.iter().filter(|finding| finding.severity == severity).count()
+        self.findings.iter().filter(|finding| finding.severity() == severity).count()
     }
 
     /// Returns the exposure if it is only advice, which it is unless the spec makes it a check or ignores it.
@@ -374,7 +326,7 @@ pub(crate) fn find(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
     let mut findings = fixes::advise(found, &causes, inventory);
     let causes = causes_of(&findings, causes);
     // Critical findings come first. Otherwise the order of the checks is kept.
-    findings.order_by_key(|finding| finding.severity != Severity::Critical);
+    findings.order_by_key(|finding| finding.severity() != Severity::Critical);
     let last_run = input.memory.last_run.as_ref().ok().and_then(Option::as_ref);
     let newest_backup = input.memory.newest_backup.as_ref().ok().and_then(Option::as_ref);
     Drift {

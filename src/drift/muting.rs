@@ -29,7 +29,7 @@ pub(crate) struct Muted {
 
 impl Muted {
     fn of(finding: &Finding) -> Self {
-        Self { check: finding.check, member: finding.member.clone(), subject: finding.subject.clone() }
+        Self { check: finding.rule, member: finding.member.clone(), subject: finding.subject.clone() }
     }
 }
 
@@ -52,7 +52,7 @@ impl Drift {
                 if troubled.len() == 1 { troubled.into_iter().collect() } else { Vec::new() }
             }
         };
-        let is_explained = |finding: &Finding| match (&finding.member, finding.check) {
+        let is_explained = |finding: &Finding| match (&finding.member, finding.rule) {
             (Some(member), _) => members.contains(&member),
             // The subject of a link is the names of its two ends.
             (None, Check::PeerLinks) => {
@@ -64,14 +64,14 @@ impl Drift {
         // After a second fault, the engineer on call needs to know that the run has a member down too.
         let mutes_outages = outages().all(is_explained);
         let is_muted = |finding: &&Finding| {
-            may_follow_from_a_run(finding.check) && (finding.severity == Severity::Warning || mutes_outages)
+            may_follow_from_a_run(finding.rule) && (finding.severity() == Severity::Warning || mutes_outages)
         };
         self.muted = self.findings.iter().filter(is_muted).map(Muted::of).collect();
     }
 }
 
 fn is_outage(finding: &Finding) -> bool {
-    finding.severity == Severity::Critical && may_follow_from_a_run(finding.check)
+    finding.severity() == Severity::Critical && may_follow_from_a_run(finding.rule)
 }
 
 /// Whether a run that goes as planned may make this check fail for a while.

@@ -12,7 +12,14 @@ use crate::units::Problem;
 
 /// Planner rules that are drift checks under their own name, because the next restart would fail or lose data. Any
 /// other rule is reported as [`Check::MemberRestartable`].
-const CRITICAL: [Check; 4] = [Check::NoForcedCluster, Check::LogThere, Check::DataAtNextStart, Check::StartPermitted];
+const CRITICAL: [Check; 6] = [
+    Check::NoForcedCluster,
+    Check::LogThere,
+    Check::DataAtNextStart,
+    Check::StartPermitted,
+    Check::OptionsAtNextStart,
+    Check::ProxySparesPeers,
+];
 
 /// Planner rules whose cause another drift check may already have reported under a different name.
 const ALIASES: [(PlanRule, Check); 2] =
@@ -44,11 +51,8 @@ impl RestartBlockers {
             CRITICAL.into_iter().chain([Check::MemberRestartable]).map(|check| (check, Vec::new())).collect();
         let rejected_options = next_options::refusals(input.cluster, member, input.knowledge);
         let drift_check = |refusal: &Refusal| {
-            let prevents_start = refusal.is(PlanRule::NextStart)
-                || rejected_options
-                    .iter()
-                    .any(|rejected| rejected.rule == refusal.rule && rejected.seen == refusal.seen);
-            if prevents_start { Some(Check::StartPermitted) } else { drift_check_of(refusal) }
+            let is_same = |rejected: &Refusal| rejected.rule == refusal.rule && rejected.observed == refusal.observed;
+            if rejected_options.iter().any(is_same) { Some(Check::OptionsAtNextStart) } else { drift_check_of(refusal) }
         };
         for refusal in &self.0 {
             if !refusal.member.as_ref().map_or_else(gets_unnamed, |name| *name == member.view.name) {
@@ -97,7 +101,7 @@ fn judged(check: Check, member: &SurveyedMember<'_>, refusals: Vec<&Refusal>) ->
         }
         let needs_root = match check {
             Check::NoForcedCluster | Check::DataAtNextStart => facts.environment_unread && facts.config_file.is_none(),
-            Check::StartPermitted => {
+            Check::StartPermitted | Check::OptionsAtNextStart | Check::ProxySparesPeers => {
                 host.unprivileged && host.service().is_some_and(|service| service.needs_root_to_inspect())
             }
             _ => !unchecked.is_empty(),
@@ -107,8 +111,8 @@ fn judged(check: Check, member: &SurveyedMember<'_>, refusals: Vec<&Refusal>) ->
         }
     }
     let text = |refusal: &Refusal| {
-        let text = Problem::new(&refusal.must, &refusal.seen).fix(refusal.typed_fix());
-        if check.name() == refusal.rule { text } else { text.about(&refusal.rule) }
+        let text = Problem::new(&refusal.expected, &refusal.observed).fix(refusal.joined_fix());
+        if drift_check_of(refusal) == Some(check) { text } else { text.about(&refusal.rule) }
     };
     Ok(failed.into_iter().map(text).collect())
 }

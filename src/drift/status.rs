@@ -185,7 +185,7 @@ pub(crate) fn with_baseline(
     let Drift { findings: mut wrong, causes, checks, .. } = drift::find(&input, extras);
     // The health of an undeclared member is unknown, so a cluster with one cannot be called healthy.
     let affects_health = |check: Check| check.nature() == Nature::Unhealthy || check == Check::MemberDeclared;
-    wrong.retain(|finding| affects_health(finding.check));
+    wrong.retain(|finding| affects_health(finding.rule));
     Status {
         cluster: cluster.name.clone(),
         declared: cluster.version.clone(),

@@ -5,11 +5,11 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::drift::Drift;
 use crate::drift::latest::{Counts, Last};
-use crate::drift::trouble::Trouble;
+use crate::drift::trouble::{StoredTrouble, Trouble};
 use crate::erased::CollectMap as _;
 use crate::units::{ClusterName, Sha256, Timestamp};
 
@@ -22,10 +22,19 @@ pub(crate) const SHARD_FORMAT: u32 = 1;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Checked {
     pub cluster: ClusterName,
+    #[serde(serialize_with = "serialize_result", deserialize_with = "deserialize_result")]
     pub drift: Result<Drift, Trouble>,
     pub took: Duration,
     /// When the check ended.
     pub at: Timestamp,
+}
+
+fn serialize_result<S: Serializer>(result: &Result<Drift, Trouble>, serializer: S) -> Result<S::Ok, S::Error> {
+    result.as_ref().map_err(|trouble| StoredTrouble::from(trouble.clone())).serialize(serializer)
+}
+
+fn deserialize_result<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Result<Drift, Trouble>, D::Error> {
+    Ok(Result::<Drift, StoredTrouble>::deserialize(deserializer)?.map_err(Trouble::from))
 }
 
 impl Checked {
@@ -184,7 +193,8 @@ mod tests {
         let shard: Shard = shard.parse().unwrap();
         let at = NOW - Duration::from_secs(minutes_ago * 60);
         let cluster = format!("c{}", shard.index).parse().unwrap();
-        let clusters = vec![Checked { cluster, drift: Err(Trouble::example("down")), took: Duration::ZERO, at }];
+        let clusters =
+            vec![Checked { cluster, drift: Err(crate::drift::trouble::example("down")), took: Duration::ZERO, at }];
         let sweep = sweep.map(str::to_owned);
         (shard, Ok(ShardResult { format: SHARD_FORMAT, shard, sweep, finished_at: at, clusters }))
     }

@@ -77,19 +77,19 @@ impl DriftScenario {
     #[track_caller]
     pub(super) fn assert_findings(&self, checks: &[Check]) -> Vec<Finding> {
         let drift = self.drift();
-        let mut found: Vec<Check> = drift.findings.iter().map(|finding| finding.check).collect();
+        let mut found: Vec<Check> = drift.findings.iter().map(|finding| finding.rule).collect();
         let mut wanted = checks.to_vec();
         found.sort();
         wanted.sort();
         assert_eq!(found, wanted, "{:#?}", drift.findings);
         for result in &drift.checks {
             let has =
-                drift.findings.iter().any(|finding| finding.check == result.check && finding.member == result.member);
+                drift.findings.iter().any(|finding| finding.rule == result.check && finding.member == result.member);
             assert_eq!(has, result.outcome == Outcome::Found, "{result:?}");
         }
         for finding in &drift.findings {
             assert!(
-                !finding.declared.is_empty() && !finding.found.is_empty() && !finding.todo.is_empty(),
+                !finding.expected.is_empty() && !finding.observed.is_empty() && !finding.fixes.is_empty(),
                 "{finding:?}"
             );
         }
@@ -137,7 +137,7 @@ fn a_cluster_as_declared_has_no_drift() {
 #[test]
 fn a_version_that_differs_from_the_spec_is_reported() {
     let found = assert_findings(healthy("3.1.20").to("3.2.32"), &[Check::VersionAsDeclared; 3]);
-    assert_eq!((found.declared.as_str(), found.found.as_str()), ("3.2.32", "3.1.20"));
+    assert_eq!((found.expected.as_str(), found.observed.as_str()), ("3.2.32", "3.1.20"));
     let mixed = healthy("3.1.20").to("3.2.32").runs("m1", "3.2.32");
     assert_findings(mixed, &[Check::OneVersion, Check::VersionAsDeclared, Check::VersionAsDeclared]);
 }
@@ -146,17 +146,19 @@ fn a_version_that_differs_from_the_spec_is_reported() {
 fn a_lagging_cluster_version_is_reported() {
     let behind = healthy("3.2.32").every_etcd(|etcd| etcd.cluster_version = Some(version("3.1.0")));
     let found = assert_findings(behind, &[Check::ClusterVersionFollows]);
-    assert_eq!(found.declared, "cluster version 3.2, which all members run");
-    assert_eq!(found.found, "all report 3.1");
+    assert_eq!(found.expected, "cluster version 3.2, which all members run");
+    assert_eq!(found.observed, "all report 3.1");
     let open = healthy("3.2.32").etcd("m2", |etcd| etcd.cluster_version = None);
-    assert!(assert_findings(open, &[Check::ClusterVersionFollows]).found.contains("m2 reports that it is not decided"));
+    assert!(
+        assert_findings(open, &[Check::ClusterVersionFollows]).observed.contains("m2 reports that it is not decided")
+    );
 }
 
 #[test]
 fn a_binary_on_disk_that_differs_from_the_running_one_is_reported() {
     let found =
         assert_findings(healthy("3.1.20").to("3.2.32").binary_swapped("m2").to("3.1.20"), &[Check::BinaryOnDisk]);
-    assert!(found.found.starts_with("the file is 3.2.32") && found.declared.contains("3.1.20"), "{found:?}");
+    assert!(found.observed.starts_with("the file is 3.2.32") && found.expected.contains("3.1.20"), "{found:?}");
     assert_eq!(found.member, Some(name("m2")));
     let gone = healthy("3.1.20").facts("m1", |facts| {
         facts.binary.size = None;
@@ -164,7 +166,7 @@ fn a_binary_on_disk_that_differs_from_the_running_one_is_reported() {
         facts.binary.version = None;
     });
     let found = assert_findings(gone, &[Check::BinaryOnDisk]);
-    assert!(found.todo.contains("cp /proc/700/exe /usr/bin/etcd"), "{found:?}");
+    assert!(found.joined_fix().contains("cp /proc/700/exe /usr/bin/etcd"), "{found:?}");
 }
 
 #[test]
@@ -174,11 +176,11 @@ fn a_binary_that_differs_from_the_release_is_reported() {
         .host("m3", |host| host.processes[0].exe_sha256 = Some(other))
         .facts("m3", |facts| facts.binary.sha256 = Some(other));
     let found = assert_findings(patched.clone(), &[Check::BinaryOfRelease]);
-    assert!(found.found.contains("the process runs sha256") && found.found.contains("the file has"), "{found:?}");
+    assert!(found.observed.contains("the process runs sha256") && found.observed.contains("the file has"), "{found:?}");
     // Without the release, the binary is compared with the other members'.
     let found = assert_findings(patched.release_missing("is not cached"), &[Check::BinaryOfRelease]);
     assert_eq!(found.member, Some(name("m3")));
-    assert!(found.declared.starts_with("etcd 3.5.37 as on the other members, sha256 "), "{found:?}");
+    assert!(found.expected.starts_with("etcd 3.5.37 as on the other members, sha256 "), "{found:?}");
     // If all members were changed alike, it is compared with the baseline.
     let before = scenario(healthy("3.5.37").release_missing("is not cached"));
     let all = ["m1", "m2", "m3"].into_iter().fold(before.situation.clone(), |situation, member| {
@@ -187,7 +189,7 @@ fn a_binary_that_differs_from_the_release_is_reported() {
             .facts(member, |facts| facts.binary.sha256 = Some(other))
     });
     let found = DriftScenario { situation: all, ..before }.assert_findings(&[Check::BinaryOfRelease; 3]);
-    assert!(found[0].declared.starts_with("etcd 3.5.37 as of "), "{found:?}");
+    assert!(found[0].expected.starts_with("etcd 3.5.37 as of "), "{found:?}");
     // With nothing to compare against, the check is not reported as passed.
     let unknown = scenario(healthy("3.5.37").release_missing("is not cached"));
     let drift = DriftScenario { memory: Memory { as_left: None, ..unknown.memory }, ..unknown }.drift();
@@ -207,14 +209,14 @@ fn unit_problems_are_reported() {
         (disabled, Check::UnitEnabled, "after a reboot"),
     ] {
         let found = assert_findings(situation, &[check]);
-        assert!(found.found.contains(word), "{found:?}");
+        assert!(found.observed.contains(word), "{found:?}");
     }
     let by_hand = healthy("3.5.37").host("m1", |host| host.processes[0].unit = None);
-    assert!(assert_findings(by_hand, &[Check::MemberInUnit]).found.contains("pid 700 belongs to no unit"));
+    assert!(assert_findings(by_hand, &[Check::MemberInUnit]).observed.contains("pid 700 belongs to no unit"));
     let own = healthy("3.5.37").declared(|cluster| cluster.members[0].unit = Some("etcd-two.service".to_owned()));
     let own = own.unit("m1", |unit| unit.name = "etcd-two.service".to_owned());
     let in_own = own.clone().host("m1", |host| host.processes[0].unit = Some("etcd-two.service".to_owned()));
-    assert!(assert_findings(own, &[Check::MemberInUnit]).found.contains("pid 700 belongs to etcd.service"));
+    assert!(assert_findings(own, &[Check::MemberInUnit]).observed.contains("pid 700 belongs to etcd.service"));
     scenario(in_own).assert_findings(&[]);
     let by_alias = healthy("3.5.37").declared(|cluster| cluster.members[0].unit = Some("etcd2.service".to_owned()));
     scenario(by_alias).assert_findings(&[]);
@@ -222,9 +224,9 @@ fn unit_problems_are_reported() {
         host.systemd = false;
         host.unit = None;
     });
-    assert!(assert_findings(no_systemd, &[Check::UnitLoaded]).found.contains("db1 does not run systemd"));
+    assert!(assert_findings(no_systemd, &[Check::UnitLoaded]).observed.contains("db1 does not run systemd"));
     let elsewhere = healthy("3.5.37").processes().host("m2", |host| host.processes.clear());
-    assert!(assert_findings(elsewhere, &[Check::MemberInFolder]).found.contains("no such process is running"));
+    assert!(assert_findings(elsewhere, &[Check::MemberInFolder]).observed.contains("no such process is running"));
 }
 
 #[test]
@@ -236,7 +238,7 @@ fn a_changed_peer_url_is_reported() {
     });
     let found =
         DriftScenario { situation: now, ..before }.assert_findings(&[Check::PeerUrlsUnchanged, Check::PeerUrlListed]);
-    assert_eq!((found[0].member.clone(), found[0].found.as_str()), (Some(name("m2")), "http://10.0.0.99:2380"));
+    assert_eq!((found[0].member.clone(), found[0].observed.as_str()), (Some(name("m2")), "http://10.0.0.99:2380"));
 }
 
 #[test]
@@ -248,7 +250,7 @@ fn manual_changes_are_reported() {
         healthy("3.5.37").option("m2", "snapshot-count", "77").unit("m2", |unit| unit.sha256 = Some(Sha256([2; 32])));
     let now = DriftScenario { situation: by_hand, ..before };
     let found = now.assert_findings(&[Check::UnitUnchanged, Check::OptionsUnchanged, Check::OptionsUnchanged]);
-    let texts: Vec<_> = found.iter().map(|finding| (finding.declared.as_str(), finding.found.as_str())).collect();
+    let texts: Vec<_> = found.iter().map(|finding| (finding.expected.as_str(), finding.observed.as_str())).collect();
     let declared = |text: &str| format!("{text}, as of {}", now.situation.inventory.taken_at.whole_second());
     assert!(texts[0].0.starts_with("etcd.service as of ") && texts[0].1.contains("has changed"), "{texts:?}");
     assert_eq!(texts[1], (declared("max-txn-ops = \"128\"").as_str(), "max-txn-ops is not set"));
@@ -258,10 +260,10 @@ fn manual_changes_are_reported() {
         situation: now.situation.clone().setting("snapshot-count", "77").setting("max-txn-ops", "128"),
         ..now
     };
-    assert_eq!(declared.drift().findings.iter().filter(|finding| finding.check == Check::OptionsUnchanged).count(), 0);
+    assert_eq!(declared.drift().findings.iter().filter(|finding| finding.rule == Check::OptionsUnchanged).count(), 0);
     let interrupted = declared.last_run(RunOutcome::Interrupted { signal: "SIGINT".to_owned() }).drift();
     assert!(
-        interrupted.findings.iter().all(|finding| finding.check != Check::UnitUnchanged),
+        interrupted.findings.iter().all(|finding| finding.rule != Check::UnitUnchanged),
         "{:?}",
         interrupted.findings
     );
@@ -287,13 +289,13 @@ fn settings_that_differ_from_the_spec_are_reported() {
     // A quota of one byte is also full.
     let found =
         drift_scenario.assert_findings(&[Check::SettingsAsDeclared, Check::SettingsAsDeclared, Check::QuotaRoom]);
-    let texts: Vec<_> = found.iter().map(|finding| finding.found.as_str()).collect();
+    let texts: Vec<_> = found.iter().map(|finding| finding.observed.as_str()).collect();
     assert!(
         texts.contains(&"quota-backend-bytes = \"1\"") && texts.contains(&"quota-backend-bytes is not set"),
         "{texts:?}"
     );
     let moved = healthy("3.5.37").declared(|cluster| cluster.members[0].data_dir = Some("/srv/etcd".to_owned()));
-    assert_eq!(assert_findings(moved, &[Check::DataDirAsDeclared]).declared, "/srv/etcd");
+    assert_eq!(assert_findings(moved, &[Check::DataDirAsDeclared]).expected, "/srv/etcd");
 }
 
 #[test]
@@ -316,7 +318,7 @@ fn the_settings_check_does_not_pass_if_some_options_are_unreadable() {
     );
     // A visible mismatch is still reported.
     let found = scenario(unread("8589934591")).assert_findings(&[Check::SettingsAsDeclared; 3]);
-    assert!(found.iter().all(|finding| finding.found == "quota-backend-bytes = \"8589934591\""), "{found:?}");
+    assert!(found.iter().all(|finding| finding.observed == "quota-backend-bytes = \"8589934591\""), "{found:?}");
 }
 
 #[test]
@@ -327,13 +329,13 @@ fn a_pending_configuration_change_is_reported() {
         facts.next_start = Some(NextStart { args: Vec::new(), options });
     });
     let found = assert_findings(changed, &[Check::NextStart]);
-    assert!(found.found.contains("adds auto-compaction-retention=1 and drops nothing"), "{found:?}");
+    assert!(found.observed.contains("adds auto-compaction-retention=1 and drops nothing"), "{found:?}");
 }
 
 #[test]
 fn a_member_list_that_differs_from_the_spec_is_reported() {
     let found = assert_findings(healthy("3.5.37").also_listed(|_| ()), &[Check::MemberDeclared]);
-    assert!(found.found.contains("m4") && found.declared == "the members are m1, m2, m3", "{found:?}");
+    assert!(found.observed.contains("m4") && found.expected == "the members are m1, m2, m3", "{found:?}");
     assert_findings(healthy("3.5.37").learner(), &[Check::NoLearner, Check::MemberDeclared]);
     assert_findings(healthy("3.5.37").also_listed(|fourth| fourth.name.clear()), &[Check::MemberStarted]);
     let same_name = healthy("3.5.37").also_listed(|fourth| fourth.name = "m1".to_owned());
@@ -343,7 +345,7 @@ fn a_member_list_that_differs_from_the_spec_is_reported() {
     let differ = healthy("3.5.37").etcd("m1", |etcd| etcd.members.truncate(2));
     assert_findings(differ, &[Check::MemberListAgreed]);
     let swapped = healthy("3.5.37").every_etcd(|etcd| etcd.members[0].name = "db-a".to_owned());
-    assert!(assert_findings(swapped, &[Check::MemberNamed]).found.contains("is named db-a ("));
+    assert!(assert_findings(swapped, &[Check::MemberNamed]).observed.contains("is named db-a ("));
     let down = healthy("3.5.37").down("m3").every_etcd(|etcd| etcd.members[2].name = "db-c".to_owned());
     assert_findings(down, &[Check::MemberRunning, Check::MemberNamed]);
     assert_findings(healthy("3.5.37").etcd("m1", |etcd| etcd.cluster_id = ClusterId(7)), &[Check::OneCluster]);
@@ -354,20 +356,20 @@ fn a_cluster_that_does_not_exist_yet_is_one_finding() {
     let installed = ["m1", "m2", "m3"].into_iter().fold(healthy("3.5.37"), Situation::down);
     let found =
         assert_findings(installed.every_facts(|facts| facts.data_dir.has_member = false), &[Check::ClusterCreated]);
-    assert!(found.found.starts_with("3 of 3 members are installed"), "{found:?}");
+    assert!(found.observed.starts_with("3 of 3 members are installed"), "{found:?}");
     let found = assert_findings(empty_hosts("3.5.37"), &[Check::ClusterCreated]);
-    assert!(found.found.starts_with("no member exists"), "{found:?}");
+    assert!(found.observed.starts_with("no member exists"), "{found:?}");
 }
 
 #[test]
 fn unhealthy_members_are_reported() {
     let found = assert_findings(healthy("3.5.37").down("m3"), &[Check::MemberRunning]);
     assert!(
-        found.found.contains("etcd.service is inactive (dead)") && found.severity == Severity::Critical,
+        found.observed.contains("etcd.service is inactive (dead)") && found.severity() == Severity::Critical,
         "{found:?}"
     );
     let found = assert_findings(healthy("3.5.37").unreachable("m3"), &[Check::HostReachable]);
-    assert!(found.found.contains("no route to host"), "{found:?}");
+    assert!(found.observed.contains("no route to host"), "{found:?}");
     let absent = healthy("3.5.37").down("m1").host("m1", |host| host.member = None);
     assert_findings(absent, &[Check::MemberFound]);
     let empty = healthy("3.5.37").down("m1").facts("m1", |facts| facts.data_dir.has_member = false);
@@ -415,20 +417,20 @@ fn quorum_is_reported_lost_only_if_that_is_certain() {
 #[test]
 fn an_unhealthy_cluster_is_reported() {
     let found = assert_findings(healthy("3.5.37").alarm("NOSPACE", 2), &[Check::NoAlarm]);
-    assert_eq!(found.found, "alarm NOSPACE on m2");
+    assert_eq!(found.observed, "alarm NOSPACE on m2");
     let inconsistent = healthy("3.5.37").etcd("m1", |etcd| etcd.leader = None);
     assert!(
         assert_findings(inconsistent, &[Check::OneLeader, Check::MemberReplicates])
-            .found
+            .observed
             .contains("m1 reports no leader")
     );
     let lost = healthy("3.5.37").down("m2").down("m3");
     let found = assert_findings(lost, &[Check::OneLeader, Check::MemberRunning, Check::MemberRunning]);
-    assert!(found.found.contains("1 of 3 voters respond, which is not a quorum"), "{found:?}");
+    assert!(found.observed.contains("1 of 3 voters respond, which is not a quorum"), "{found:?}");
     let full = healthy("3.5.37").every_etcd(|etcd| etcd.db_size = Some(Bytes::mebi(2040)));
-    assert!(assert_findings(full, &[Check::QuotaRoom; 3]).found.contains("99 %"));
+    assert!(assert_findings(full, &[Check::QuotaRoom; 3]).observed.contains("99 %"));
     let full = healthy("3.5.37").facts("m2", |facts| facts.data_dir.free = Bytes(0));
-    assert!(assert_findings(full, &[Check::DiskData]).found.contains("a member whose disk is full exits"));
+    assert!(assert_findings(full, &[Check::DiskData]).observed.contains("a member whose disk is full exits"));
     let inconsistent = healthy("3.5.37").etcd("m1", |etcd| etcd.hash_kv.as_mut().unwrap().hash = 1);
     assert_findings(inconsistent.clone().alarm("CORRUPT", 1), &[Check::NoAlarm, Check::DataEqual]);
     scenario(inconsistent).policy(|policy| policy.compare_hashes = Toggle::On).assert_findings(&[Check::DataEqual]);
@@ -446,13 +448,13 @@ fn hints_forbid_manual_starts_during_a_data_replacement() {
         situation = situation.facts(member, |facts| facts.data_dir.replacing = Some(text.clone()));
     }
     let drift = scenario(situation).drift();
-    assert!(drift.findings.iter().any(|finding| finding.check == Check::MemberRunning));
+    assert!(drift.findings.iter().any(|finding| finding.rule == Check::MemberRunning));
     for finding in &drift.findings {
-        if finding.check == Check::ReplacementUnderWay {
-            assert!(finding.found.contains("20260102T040000Z-bbbbbbbb"), "{finding:?}");
-            assert!(finding.todo.contains("`quorate rollback`"), "{finding:?}");
+        if finding.rule == Check::ReplacementUnderWay {
+            assert!(finding.observed.contains("20260102T040000Z-bbbbbbbb"), "{finding:?}");
+            assert!(finding.joined_fix().contains("`quorate rollback`"), "{finding:?}");
         } else {
-            assert!(finding.todo.contains("do not start any member by hand"), "{finding:?}");
+            assert!(finding.joined_fix().contains("do not start any member by hand"), "{finding:?}");
         }
     }
 }
@@ -468,7 +470,7 @@ fn certificates_that_expire_soon_are_reported() {
         })
     };
     let found = assert_findings(with("2026-01-20T00:00:00Z", true), &[Check::CertificateLasts]);
-    assert!(found.found.contains("in 17 days") && found.declared.contains("30d"), "{found:?}");
+    assert!(found.observed.contains("in 17 days") && found.expected.contains("30d"), "{found:?}");
     assert!(scenario(with("2026-02-20T00:00:00Z", true)).drift().is_none());
     scenario(with("2026-02-20T00:00:00Z", true))
         .policy(|policy| policy.certificates = "60d".parse().unwrap())
@@ -492,9 +494,9 @@ fn old_backups_are_reported_if_the_spec_sets_a_maximum_age() {
     assert!(daily(scenario(healthy("3.5.37")).backup("2026-01-01T12:00:00Z")).drift().is_none());
     let found =
         daily(scenario(healthy("3.5.37")).backup("2025-12-30T03:04:05Z")).assert_findings(&[Check::BackupRecent]);
-    assert!(found[0].found.ends_with("3 days ago"), "{found:?}");
+    assert!(found[0].observed.ends_with("3 days ago"), "{found:?}");
     let none = daily(scenario(healthy("3.5.37"))).assert_findings(&[Check::BackupRecent]);
-    assert_eq!(none[0].found, "no backup of this cluster");
+    assert_eq!(none[0].observed, "no backup of this cluster");
     let mut unreadable = daily(scenario(healthy("3.5.37")));
     unreadable.memory.newest_backup = Err("permission denied".to_owned());
     unreadable.assert_findings(&[Check::BackupRecent]);
@@ -570,7 +572,7 @@ fn checks_do_not_pass_on_unreachable_hosts() {
 #[test]
 fn urgent_findings_come_first() {
     let drift = scenario(healthy("3.1.20").to("3.2.32").down("m3")).drift();
-    let severities: Vec<Severity> = drift.findings.iter().map(|finding| finding.severity).collect();
+    let severities: Vec<Severity> = drift.findings.iter().map(|finding| finding.severity()).collect();
     assert!(severities.windows(2).all(|pair| pair[0] >= pair[1]), "{severities:?}");
     assert_eq!(drift.count(Severity::Critical), 1);
 }

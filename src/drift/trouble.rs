@@ -1,7 +1,9 @@
 //! Errors of the drift service itself: a check that failed, or a notification that was not delivered.
 
+use serde::{Deserialize, Serialize};
+
 use super::latest::CHECK_TIMEOUT;
-use crate::units::{Fix, RuleKind, TypedFixes, rules};
+use crate::units::{Fix, Problem, RuleId, RuleKind, rules};
 
 rules! {
     /// The rules of the drift service itself.
@@ -17,58 +19,44 @@ rules! {
          undelivered notification is sent again after the next check.";
 }
 
+/// An error that a service or a sweep reports, and after which it goes on.
+pub type Trouble = Problem<RuleId>;
+
+pub(crate) fn timed_out() -> Trouble {
+    let message = format!("the check did not finish within {} s", CHECK_TIMEOUT.as_secs());
+    Problem::observed(message).fix(WatchRule::LookInTime.fix()).under(WatchRule::LookInTime.into())
+}
+
+pub(crate) fn not_delivered(message: String) -> Trouble {
+    let fix = "check that the drift block has the correct URL, and that it is reachable from this machine; the \
+               notification is sent again after the next check";
+    Problem::observed(message).fix(fix).under(WatchRule::NoticeTaken.into())
+}
+
+#[cfg(test)]
+pub fn example(message: &str) -> Trouble {
+    Problem::observed(message).fix("see that ssh reaches it").under(RuleId::named("something-seen"))
+}
+
 /// An error in the usual form: what was observed, the rule that it violates, and what to do.
-#[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct Trouble {
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Trouble"))]
+pub(crate) struct StoredTrouble {
     /// A rule name that `explain` knows.
-    pub rule: String,
-    #[serde(rename = "message")]
-    pub seen: String,
+    rule: RuleId,
+    message: String,
     /// The hints, one sentence each.
-    pub todo: Vec<String>,
-    #[serde(skip)]
-    pub typed: TypedFixes,
+    todo: Vec<Fix>,
 }
 
-impl PartialEq for Trouble {
-    fn eq(&self, other: &Self) -> bool {
-        self.stored_fields() == other.stored_fields()
+impl From<Trouble> for StoredTrouble {
+    fn from(Trouble { rule, observed, fixes, .. }: Trouble) -> Self {
+        Self { rule, message: observed, todo: fixes }
     }
 }
 
-impl Eq for Trouble {}
-
-impl Trouble {
-    fn stored_fields(&self) -> impl Eq {
-        let Self { rule, seen, todo, typed: _ } = self;
-        (rule, seen, todo)
-    }
-
-    pub(crate) fn new(rule: String, seen: String, fixes: Vec<Fix>) -> Self {
-        Self { rule, seen, todo: Fix::texts(&fixes), typed: TypedFixes(fixes) }
-    }
-
-    pub(crate) fn fixes(&self) -> Vec<Fix> {
-        self.typed.of(&self.todo)
-    }
-
-    #[cfg(test)]
-    pub fn example(seen: &str) -> Self {
-        Self::new("something-seen".to_owned(), seen.to_owned(), vec!["see that ssh reaches it".into()])
-    }
-
-    pub(crate) fn timed_out() -> Self {
-        Self::new(
-            WatchRule::LookInTime.name().to_owned(),
-            format!("the check did not finish within {} s", CHECK_TIMEOUT.as_secs()),
-            vec![WatchRule::LookInTime.fix()],
-        )
-    }
-
-    pub(crate) fn not_delivered(seen: String) -> Self {
-        let todo = "check that the drift block has the correct URL, and that it is reachable from this machine; the \
-             notification is sent again after the next check";
-        Self::new(WatchRule::NoticeTaken.name().to_owned(), seen, vec![Fix::from(todo)])
+impl From<StoredTrouble> for Trouble {
+    fn from(StoredTrouble { rule, message, todo }: StoredTrouble) -> Self {
+        Problem::observed(message).fixes(todo).under(rule)
     }
 }

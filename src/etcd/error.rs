@@ -56,13 +56,13 @@ pub enum EtcdError {
     Snapshot { endpoint: String, request: String, problem: String },
     /// Like [`Self::Dial`], with the hints of the SSH connection that the request goes through.
     #[error("{endpoint}: cannot connect: {reason}")]
-    Tunnel { endpoint: String, reason: String, hints: Vec<String> },
+    Tunnel { endpoint: String, reason: String, hints: Vec<Fix> },
 }
 
 impl Hinted for EtcdError {
     fn fixes(&self) -> Vec<Fix> {
         let fix: Fix = match self {
-            Self::Tunnel { hints, .. } => return Fix::from_sentences(hints),
+            Self::Tunnel { hints, .. } => return hints.clone(),
             Self::Tls { fix, .. } => Fix::from(fix),
             Self::NoQuorum { .. } => fix!("run ", quorate!("plan"), " to see which members are down, and start them"),
             Self::Denied { fix, .. } => Fix::from(fix),

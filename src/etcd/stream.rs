@@ -13,7 +13,7 @@ use super::Endpoint;
 use super::error::EtcdError;
 use super::tls::{self, Protocol, TlsProblem, tls_cause};
 use crate::host::ByteStream;
-use crate::units::{Fix, Problem};
+use crate::units::Problem;
 
 /// The cause of a broken connection, recorded where it first occurs because hyper obscures it on the way up. Two faults
 /// only appear after the stream is open: over SSH, that nothing is listening; and with TLS 1.3, that the server rejects
@@ -87,7 +87,7 @@ fn dial_error(endpoint: String, error: &(dyn std::error::Error + 'static)) -> Et
     let advised = causes.find_map(|cause| cause.downcast_ref::<std::io::Error>()?.get_ref()?.downcast_ref::<Problem>());
     match advised.filter(|advised| !advised.fixes.is_empty()).cloned() {
         Some(Problem { observed: seen, fixes: advice, .. }) => {
-            EtcdError::Tunnel { endpoint, reason: seen, hints: Fix::texts(&advice) }
+            EtcdError::Tunnel { endpoint, reason: seen, hints: advice }
         }
         None => EtcdError::Dial { endpoint, reason: innermost(error) },
     }
@@ -209,6 +209,6 @@ mod tests {
         let cause = std::io::Error::other(Problem::observed("prohibited").fix("allow forwarding"));
         let advised = dial_error("m1".to_owned(), &cause).problem();
         assert!(advised.observed.contains("prohibited") && !advised.observed.contains("allow forwarding"));
-        assert_eq!(Fix::texts(&advised.fixes), ["allow forwarding"]);
+        assert_eq!(advised.fixes, ["allow forwarding".into()]);
     }
 }

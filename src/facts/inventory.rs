@@ -229,8 +229,6 @@ impl MemberView {
 
     /// Records that etcd's answers are unknown.
     pub(crate) fn set_unobserved(&mut self, unobserved: impl Into<Unobserved>) {
-        let Unobserved { why, failure } = unobserved.into();
-        self.etcd = Observed::Unknown { why };
-        self.failure = failure;
+        (self.etcd, self.failure) = unobserved.into().split();
     }
 }

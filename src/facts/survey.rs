@@ -9,7 +9,7 @@ use crate::facts::inventory::{
 };
 use crate::facts::raft::{RaftMembers, RaftProgress, current_leader};
 use crate::spec::capabilities::MemberAccess;
-use crate::units::{ClusterId, MemberId, MemberName, Minor, Sha256};
+use crate::units::{ClusterId, Fix, MemberId, MemberName, Minor, Sha256};
 
 /// The state of a declared member.
 #[derive(Debug, Clone, Copy)]
@@ -266,13 +266,13 @@ impl<'a> Survey<'a> {
     }
 
     /// The hints for all members that could not be observed, without repeats.
-    pub fn failure_hints(&self) -> Vec<String> {
+    pub fn failure_hints(&self) -> Vec<Fix> {
         let hints = self.members.iter().flat_map(|member| member.view.failure.hints.iter().cloned());
         hints.collect::<std::collections::BTreeSet<_>>().into_iter().collect()
     }
 
     /// Like [`Self::failure_hints`], for some of the members.
-    pub(crate) fn failure_hints_of(&self, names: &[MemberName]) -> Vec<String> {
+    pub(crate) fn failure_hints_of(&self, names: &[MemberName]) -> Vec<Fix> {
         let hints = names.iter().filter_map(|name| self.member(name)).flat_map(|member| &member.view.failure.hints);
         hints.cloned().collect::<BTreeSet<_>>().into_iter().collect()
     }
@@ -384,7 +384,7 @@ struct Claim {
 
 impl<'a> SurveyedMember<'a> {
     /// The error and its hints, if the member denied a request.
-    pub fn denial(&self) -> Option<(&'a str, &'a [String])> {
+    pub fn denial(&self) -> Option<(&'a str, &'a [Fix])> {
         match self.status {
             MemberState::Silent { kind: FailureKind::Denied { error }, .. } => Some((error, &self.view.failure.hints)),
             MemberState::HostUnknown { .. } if let FailureKind::Denied { error } = &self.view.failure.kind => {

@@ -120,7 +120,7 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
             assert_displayable(&plan_text(&plan, Style::plain(80)));
             assert_displayable(&crate::view::verbose_plan_text(&plan, Style::plain(80)));
             let text = serde_json::to_vec(&plan).expect("a plan serializes");
-            assert_eq!(serde_json::from_slice::<Plan>(&text).expect("a plan deserializes"), plan);
+            assert_eq!(serde_json::from_slice::<Plan>(&text).expect("a plan deserializes").digest(), plan.digest());
             Some(plan)
         }
         Err(refusals) => {

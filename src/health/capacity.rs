@@ -49,7 +49,7 @@ pub(crate) fn quota_room(member: &SurveyedMember<'_>, knowledge: &Knowledge) -> 
     one(running_quota(member, knowledge).filter(|quota| !has_room(size, *quota)).map(|quota| {
         let percent = u128::from(size.0) * 100 / u128::from(quota.0.max(1));
         let observed = format!("the database of {} is {size}: {percent} % of its quota of {quota}", member.view.name);
-        Problem::new(format!("a database below {QUOTA_SHARE_PERCENT} % of its quota"), observed).fix(NO_SPACE_HINT)
+        Problem::new(format!("a database below {QUOTA_SHARE_PERCENT} % of its quota"), observed).fix(NO_SPACE_HINT())
     }))
 }
 

@@ -4,8 +4,7 @@ use super::member_list;
 use crate::facts::inventory::{CertificateFacts, Validity};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::host_of;
-use crate::spec::listed;
-use crate::units::{MemberName, Problem};
+use crate::units::{MemberName, Problem, listed};
 
 /// `/etc/etcd/peer.crt (peer-cert-file)`.
 pub(crate) fn describe(certificate: &CertificateFacts) -> String {

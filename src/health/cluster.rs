@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Judged, NotMade, member, member_list, one};
 use crate::facts::inventory::{Alarm, EtcdFacts, Inventory};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
-use crate::spec::listed;
-use crate::units::{Bytes, ConstFix, Fix, MemberId, MemberName, Problem, const_fix, fix, quorate};
+use crate::units::{Bytes, ConstFix, Fix, MemberId, MemberName, Problem, const_fix, fix, listed, quorate};
 
 /// `HashKV` reads the whole database, and the member's writes wait meanwhile. Below this size, that is some milliseconds.
 pub(crate) const MAX_CHEAP_HASH: Bytes = Bytes::mebi(64);
@@ -186,7 +185,7 @@ pub(crate) fn no_alarm(survey: &Survey<'_>) -> Judged {
 fn alarm_hint(survey: &Survey<'_>, alarm: &Alarm) -> Fix {
     match alarm.kind.as_str() {
         _ if is_stale(survey, alarm) => fix!("that member no longer exists, so run `etcdctl alarm disarm`"),
-        Alarm::NO_SPACE => Fix::from(NO_SPACE_HINT),
+        Alarm::NO_SPACE => Fix::from(NO_SPACE_HINT()),
         Alarm::CORRUPT => fix!(
             "replace it with ",
             quorate!("apply", format!("-replace={}", survey.listed_name(alarm.member).unwrap_or("NAME"))),

@@ -7,8 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::NotMade;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::{Flaw, FlawCondition, FlawKind, Knowledge, Support};
-use crate::spec::listed;
-use crate::units::{Minor, Problem, Timestamp, Version};
+use crate::units::{Minor, Problem, Timestamp, Version, listed};
 
 const MAX_AGE_OF_FACTS: jiff::SignedDuration = jiff::SignedDuration::from_hours(183 * 24);
 
@@ -125,7 +124,7 @@ impl Exposure {
             let labels: Vec<String> =
                 self.flaws.iter().filter(|flaw| flaw.kind == kind).map(ApplicableFlaw::label).collect();
             if !labels.is_empty() {
-                parts.push(format!("{title}: {}", listed(labels.iter().map(String::as_str))));
+                parts.push(format!("{title}: {}", listed(labels.iter())));
             }
         }
         let expected = "a supported release without security advisories or data-loss defects";

@@ -155,7 +155,7 @@ fn silence(survey: &Survey<'_>, member: &SurveyedMember<'_>, why: &str, facts: &
     {
         let observed =
             format!("{observed}; its data belongs to cluster {own}, but the serving members belong to cluster {live}");
-        return Problem::new(expected, observed).fix(FOREIGN_DATA_HINT);
+        return Problem::new(expected, observed).fix(FOREIGN_DATA_HINT());
     }
     let urls = facts.option("listen-client-urls").map_or("not set", |option| option.value.as_str());
     Problem::new(expected, observed)
@@ -179,10 +179,10 @@ pub(crate) fn queried(member: &SurveyedMember<'_>) -> Judged {
 }
 
 /// Returns the hint for a member that could not be queried, based on the reason.
-pub(crate) fn query_failure_hint(member: &SurveyedMember<'_>) -> String {
+pub(crate) fn query_failure_hint(member: &SurveyedMember<'_>) -> Fix {
     let failure = &member.view.failure;
     let hint = if !failure.hints.is_empty() {
-        return failure.hints.join("; ");
+        return Fix::join(&failure.hints, "; ");
     } else if failure.kind == FailureKind::FileMissing {
         "correct the path (in the `client` block, if it is set there), or create the file"
     } else if member.host().is_some_and(|host| host.unprivileged) {
@@ -191,7 +191,7 @@ pub(crate) fn query_failure_hint(member: &SurveyedMember<'_>) -> String {
     } else {
         "correct that file or URL, in the member's configuration or in the `client` block"
     };
-    hint.to_owned()
+    hint.into()
 }
 
 pub(crate) fn authorized(member: &SurveyedMember<'_>) -> Judged {

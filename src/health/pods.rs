@@ -18,8 +18,8 @@ pub(crate) fn template_kept(cluster: &Cluster, member: &SurveyedMember<'_>) -> J
     let pod = member.view.pod.as_ref().ok_or_else(|| NotMade::unknown("its pod was not observed"))?;
     if pod.set.is_taken_over {
         let problem = Problem::new("the StatefulSet has its own strategy", "a run has left the strategy at OnDelete");
-        let uneven = crate::spec::listed(pod.set.uneven_options.iter().map(String::as_str));
-        return one(Some(problem.fix(match uneven.is_empty() {
+        let uneven = crate::units::listed(pod.set.uneven_options.iter().map(String::as_str));
+        return one(Some(problem.fix(match pod.set.uneven_options.is_empty() {
             true => fix!("finish that run, or run ", quorate!("apply")),
             false => fix!(
                 "the pods differ in {uneven}. Declare the new value, the old one or etcd's default in `settings`, and run ",
@@ -48,7 +48,7 @@ pub(crate) fn template_kept(cluster: &Cluster, member: &SurveyedMember<'_>) -> J
     let changed: BTreeSet<&str> =
         all.filter(|name| !BOOTSTRAP_OPTIONS.contains(name) && pod.option(name) != value_next(name)).collect();
     if !changed.is_empty() {
-        let observed = format!("its next pod would differ in {}", crate::spec::listed(changed));
+        let observed = format!("its next pod would differ in {}", crate::units::listed(changed));
         let fix = fix!("{at_source}. If the change is meant, run ", quorate!("restart"));
         problems.push(Problem::new("the template has the pod's options", observed).fix(fix));
     }

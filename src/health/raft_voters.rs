@@ -10,8 +10,7 @@ use crate::facts::raft::{RaftMembers, RaftProgress};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::{Feature, Knowledge};
 use crate::spec::capabilities::MemberAccess;
-use crate::spec::listed;
-use crate::units::{MemberId, Problem};
+use crate::units::{MemberId, Problem, listed};
 
 /// Returns the members whose raft has other voters than the member list, with what it has.
 pub(crate) fn stale<'a>(survey: &Survey<'a>) -> Vec<(SurveyedMember<'a>, &'a RaftMembers)> {
@@ -107,7 +106,7 @@ pub(crate) fn describe(members: &RaftMembers, name_of: impl Fn(MemberId) -> Stri
     let RaftMembers { counted, listed: in_list } = members;
     let names = |ids: Vec<&MemberId>| {
         let names: Vec<String> = ids.into_iter().map(|id| name_of(*id)).collect();
-        (!names.is_empty()).then(|| listed(names.iter().map(String::as_str)))
+        (!names.is_empty()).then(|| listed(names.iter()))
     };
     let extra = names(counted.voters.difference(&in_list.voters).collect());
     let missing = names(in_list.voters.difference(&counted.voters).collect());

@@ -37,14 +37,15 @@ pub enum HostError {
     Transfer { host: String, path: String, reason: String },
     /// A request about the member's pod has failed.
     #[error("{host}: {reason}")]
-    Kubernetes { host: String, reason: String, fix: String },
+    Kubernetes { host: String, reason: String, fixes: Vec<Fix> },
 }
 
 impl Hinted for HostError {
     fn fixes(&self) -> Vec<Fix> {
         let hint: &str = match self {
             Self::Connect { fix, .. } => fix,
-            Self::Access { fix, .. } | Self::Kubernetes { fix, .. } => fix,
+            Self::Access { fix, .. } => fix,
+            Self::Kubernetes { fixes, .. } => return fixes.clone(),
             Self::Lost { .. } => "check that the host is up and reachable, then continue",
             _ => return Vec::new(),
         };

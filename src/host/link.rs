@@ -10,7 +10,6 @@ use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::reconnect::Reconnecting;
 use crate::kubernetes::Helper;
-use crate::units::Hinted;
 
 pub(super) enum Link {
     Local,
@@ -72,7 +71,7 @@ impl From<ExitStatus> for Exit {
 }
 
 async fn spawn_in_pod(helper: &Helper, words: &[String]) -> Result<Running, LinkError> {
-    let process = Box::pin(helper.exec(words)).await.map_err(|error| LinkError::Start(error.with_inline_hints()))?;
+    let process = Box::pin(helper.exec(words)).await.map_err(|error| LinkError::Start(error.to_string()))?;
     let exit_code = process.exit_code;
     Ok(Running {
         stdin: Box::new(process.stdin),

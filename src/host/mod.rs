@@ -152,7 +152,7 @@ impl Host {
     }
 
     pub(crate) fn kubernetes_error(&self, error: &KubeError) -> HostError {
-        HostError::Kubernetes { host: self.label().to_owned(), reason: error.to_string(), fix: error.hints().concat() }
+        HostError::Kubernetes { host: self.label().to_owned(), reason: error.to_string(), fixes: error.fixes() }
     }
 
     /// Returns the host's name for messages: `deploy@10.0.0.11`, `local`.

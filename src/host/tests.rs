@@ -436,7 +436,7 @@ async fn account_without_a_shell_is_an_access_error() {
     let host = sshd.connect().await;
     let error = host.run(&Command::new("true", &[])).await.unwrap_err();
     assert!(matches!(error, HostError::Access { .. }), "{error}");
-    assert!(error.to_string().contains("not available") && error.hints().concat().contains("/bin/sh"), "{error}");
+    assert!(error.to_string().contains("not available") && error.problem().joined_fix().contains("/bin/sh"), "{error}");
 }
 
 #[tokio::test]

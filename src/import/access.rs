@@ -27,7 +27,7 @@ pub(super) fn denial(view: &MemberView, request: &ImportRequest) -> Option<Probl
         return Some(with_hint(message, &login_hint(request)));
     }
     if *kind == FailureKind::Tunnel {
-        return Some(with_hint(why, &view.failure.hints.join("; ")));
+        return Some(Problem::observed(why).context(&view.host_label).with_hints(&view.failure.hints));
     }
     if host.unprivileged {
         if !is_running && host.service().is_some_and(|service| service.is_reported_running()) {

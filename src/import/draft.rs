@@ -345,7 +345,7 @@ fn check_not_twins(inventory: &Inventory) -> Result<(), Obstacles> {
     if machines.len() < 2 {
         return Ok(());
     }
-    let hosts = crate::spec::listed(twins.iter().map(|(view, _)| view.host_label.as_str()));
+    let hosts = crate::units::listed(twins.iter().map(|(view, _)| view.host_label.as_str()));
     let observed = format!(
         "{hosts} run separate clusters with the same member ID, as when a package starts etcd before it is configured"
     );

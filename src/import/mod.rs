@@ -104,7 +104,7 @@ impl ImportRequest {
 
 /// The reasons why no spec can be generated, one sentence each.
 #[derive(Debug, Default, PartialEq, thiserror::Error)]
-#[error("cannot generate a spec: {}", .0.iter().map(|reason| reason.observed.as_str()).collect::<Vec<_>>().join("; "))]
+#[error("cannot generate a spec: {}", Problem::merge(.0))]
 pub(crate) struct Obstacles(pub Vec<Problem>);
 
 impl Obstacles {
@@ -115,7 +115,7 @@ impl Obstacles {
 
 impl crate::units::Hinted for Obstacles {
     fn fixes(&self) -> Vec<crate::units::Fix> {
-        Problem::distinct_fixes(&self.0)
+        Problem::merge(&self.0).fixes
     }
 }
 

@@ -574,7 +574,7 @@ fn hints_name_only_import_options_that_were_not_given() {
     let denied = "user name is empty".to_owned();
     let with_auth = healthy("3.5.33").every_etcd(|etcd| {
         etcd.denied = Some(denied.clone());
-        etcd.denied_hints = vec!["set `user` in the `client` block".to_owned()];
+        etcd.denied_hints = vec!["set `user` in the `client` block".into()];
     });
     let advice = error(&with_auth, &named());
     assert!(advice.contains("-etcd-user=root") && !advice.contains("`client` block"), "{advice}");

@@ -12,8 +12,7 @@ use self::availability::Answers;
 use crate::plan::model::{MembershipOperation, Operation, StepId};
 use crate::spec::hooks::HookPoint;
 use crate::units::{
-    Bytes, Fix, Hinted, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Timestamp, TypedFixes, Version,
-    one_line,
+    Bytes, Fix, Hinted, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Timestamp, Version, one_line,
 };
 
 /// The format version of a journal line.
@@ -230,7 +229,7 @@ pub enum Effect {
     },
 }
 
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "result", rename_all = "kebab-case")]
 pub enum EffectResult {
@@ -251,18 +250,14 @@ pub enum EffectResult {
     /// The live state does not match the plan, so the effect was not started and changed nothing.
     Refused {
         reason: String,
-        todo: Vec<String>,
-        #[serde(skip)]
-        typed: TypedFixes,
+        todo: Vec<Fix>,
     },
     Failed {
         reason: String,
         log: Vec<String>,
         /// Hints for fixing the failure, if any are known.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        todo: Vec<String>,
-        #[serde(skip)]
-        typed: TypedFixes,
+        todo: Vec<Fix>,
         /// Set if later runs need to know how it failed.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         cause: Option<FailureCause>,
@@ -309,14 +304,6 @@ impl Effect {
     }
 }
 
-impl PartialEq for EffectResult {
-    fn eq(&self, other: &Self) -> bool {
-        is_stored_alike(self, other)
-    }
-}
-
-impl Eq for EffectResult {}
-
 impl EffectResult {
     /// Builds a failure without hints.
     pub fn failed(error: &str, log: Vec<String>) -> Self {
@@ -328,16 +315,16 @@ impl EffectResult {
     }
 
     pub(crate) fn failure(reason: String, log: Vec<String>, fixes: Vec<Fix>, cause: Option<FailureCause>) -> Self {
-        Self::Failed { reason, log, todo: Fix::texts(&fixes), typed: TypedFixes(fixes), cause }
+        Self::Failed { reason, log, todo: fixes, cause }
     }
 
     pub(crate) fn refusal(reason: String, fixes: Vec<Fix>) -> Self {
-        Self::Refused { reason, todo: Fix::texts(&fixes), typed: TypedFixes(fixes) }
+        Self::Refused { reason, todo: fixes }
     }
 
     pub(crate) fn fixes(&self) -> Vec<Fix> {
         match self {
-            Self::Failed { todo, typed, .. } | Self::Refused { todo, typed, .. } => typed.of(todo),
+            Self::Failed { todo, .. } | Self::Refused { todo, .. } => todo.clone(),
             _ => Vec::new(),
         }
     }
@@ -516,7 +503,7 @@ pub struct KeysCompared {
     pub digest: Sha256,
 }
 
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "ending", rename_all = "kebab-case")]
 pub enum Ending {
@@ -533,9 +520,7 @@ pub enum Ending {
         step: Option<StepId>,
         reason: String,
         rolled_back: Option<MemberName>,
-        todo: Vec<String>,
-        #[serde(skip)]
-        typed: TypedFixes,
+        todo: Vec<Fix>,
     },
     /// The maintenance window closed between two members. Nothing is left half done.
     WindowClosed {
@@ -548,14 +533,6 @@ pub enum Ending {
     },
 }
 
-impl PartialEq for Ending {
-    fn eq(&self, other: &Self) -> bool {
-        is_stored_alike(self, other)
-    }
-}
-
-impl Eq for Ending {}
-
 impl Ending {
     pub(crate) fn failure(
         step: Option<StepId>,
@@ -563,25 +540,19 @@ impl Ending {
         rolled_back: Option<MemberName>,
         fixes: Vec<Fix>,
     ) -> Self {
-        Self::Failed { step, reason, rolled_back, todo: Fix::texts(&fixes), typed: TypedFixes(fixes) }
+        Self::Failed { step, reason, rolled_back, todo: fixes }
     }
 
     pub(crate) fn fixes(&self) -> Vec<Fix> {
         match self {
-            Self::Failed { todo, typed, .. } => typed.of(todo),
+            Self::Failed { todo, .. } => todo.clone(),
             _ => Vec::new(),
         }
     }
 
     pub(crate) fn set_fixes(&mut self, fixes: Vec<Fix>) {
-        if let Self::Failed { todo, typed, .. } = self {
-            *todo = Fix::texts(&fixes);
-            *typed = TypedFixes(fixes);
+        if let Self::Failed { todo, .. } = self {
+            *todo = fixes;
         }
     }
-}
-
-/// An entry equals the one that is read back from the journal, although that has its fixes only as text.
-fn is_stored_alike<T: Serialize>(one: &T, other: &T) -> bool {
-    matches!((serde_json::to_vec(one), serde_json::to_vec(other)), (Ok(one), Ok(other)) if one == other)
 }

@@ -10,7 +10,7 @@ use crate::etcd::{
 use crate::facts::inventory::{Alarm, EtcdFacts, IllHealth, Observed, Unobserved};
 use crate::knowledge::{ClientApi, Feature, Features, Knowledge};
 use crate::spec::model::Toggle;
-use crate::units::{Bytes, Fix, Hinted, MemberId, MemberName, Problem, Revision, Version};
+use crate::units::{Bytes, Hinted, MemberId, MemberName, Problem, Revision, Version};
 
 /// How much to query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,7 +44,7 @@ pub async fn quick(
         let request = query_member(client, options.last_versions.get(name), depth, options.knowledge);
         let observed = match tokio::time::timeout(options.deadline, request).await {
             Ok(Ok(facts)) => Observed::Known(facts),
-            Ok(Err(Unobserved { why, .. })) => Observed::Unknown { why },
+            Ok(Err(unobserved)) => Observed::Unknown { why: unobserved.observed },
             Err(_) => Observed::Unknown {
                 why: format!("{}: no complete response within {:?}", client.label(), options.deadline),
             },
@@ -235,7 +235,7 @@ async fn query_v3(
         watch_streams: metrics.as_ref().and_then(|metrics| metrics.watch_streams),
         metrics: metrics.map(Into::into),
         denied: denied.as_ref().map(|denied| denied.observed.clone()),
-        denied_hints: denied.map(|denied| Fix::texts(&denied.fixes)).unwrap_or_default(),
+        denied_hints: denied.map(|denied| denied.fixes.clone()).unwrap_or_default(),
         auth_enabled: auth.and_then(|state| match state {
             AuthState::On => Some(true),
             AuthState::Off => Some(false),
@@ -354,7 +354,7 @@ async fn query_v2(
         metrics: None,
         auth_enabled: None,
         denied: denied.as_ref().map(|denied| denied.observed.clone()),
-        denied_hints: denied.map(|denied| Fix::texts(&denied.fixes)).unwrap_or_default(),
+        denied_hints: denied.map(|denied| denied.fixes.clone()).unwrap_or_default(),
         unhealthy: problems.into_ill_health(),
     })
 }

@@ -46,7 +46,7 @@ fn view_of(
 
 /// The reason also goes where that of an unreachable host is, because the member is as unknown.
 pub(super) fn set_unobserved(view: &mut MemberView, unobserved: Unobserved) {
-    view.host = Observed::Unknown { why: unobserved.why.clone() };
+    view.host = Observed::Unknown { why: unobserved.observed.clone() };
     view.set_unobserved(unobserved);
 }
 
@@ -119,8 +119,7 @@ pub(super) fn assign_answers(observations: &mut [MemberObservation]) {
             }
             None => {
                 let why = format!("{} leads to another member", view.host_label);
-                let failure = Failure { kind: FailureKind::BehindEndpoint, hints: Vec::new() };
-                set_unobserved(view, Unobserved { why, failure });
+                set_unobserved(view, crate::units::Problem::observed(why).under(FailureKind::BehindEndpoint));
             }
         }
     }

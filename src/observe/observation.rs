@@ -181,11 +181,11 @@ pub(crate) async fn observe_member(
     }
     let access = access_by(cluster, host);
     let unobserved = |host_label| MemberView::unobserved(member.name.clone(), host_label, access);
-    let unknown = |host_label: String, Unobserved { why, failure }| MemberObservation {
+    let unknown = |host_label: String, Unobserved { observed: why, rule: kind, fixes: hints, .. }| MemberObservation {
         view: MemberView {
             etcd: Observed::Unknown { why: format!("its host cannot be observed: {why}") },
             host: Observed::Unknown { why },
-            failure,
+            failure: Failure { kind, hints },
             ..unobserved(host_label)
         },
         client: None,
@@ -221,7 +221,7 @@ pub(crate) async fn observe_member(
     };
     let is_stuck = match &etcd {
         Ok(facts) => facts.leader.is_none(),
-        Err(unobserved) => unobserved.failure.kind.is_unresponsive(),
+        Err(unobserved) => unobserved.rule.is_unresponsive(),
     };
     let metrics = etcd.as_ref().ok().and_then(|facts| facts.metrics.as_deref());
     let has_elections = purpose == Purpose::Check && metrics.is_some_and(elections::may_have_burst);
@@ -243,7 +243,7 @@ pub(crate) async fn observe_member(
     }
     let (etcd, failure) = match etcd {
         Ok(facts) => (Observed::Known(facts), Failure::default()),
-        Err(Unobserved { why, failure }) => (Observed::Unknown { why }, failure),
+        Err(unobserved) => unobserved.split(),
     };
     let view =
         MemberView { host: Observed::Known(observed_host.facts), etcd, failure, ..unobserved(host.label().to_owned()) };

@@ -26,7 +26,7 @@ pub(super) async fn query<Answer: Future<Output = Result<EtcdFacts, Unobserved>>
         Ok(facts) if facts.leader.is_none() => Duration::ZERO,
         Ok(facts) if facts.has_timed_out() || facts.metrics.is_none() => PATIENT_TIMEOUT.max(expected),
         // A member that is silent while its host is quick must not hold up the command.
-        Err(unobserved) if unobserved.failure.kind.is_unresponsive() => expected,
+        Err(unobserved) if unobserved.rule.is_unresponsive() => expected,
         _ => Duration::ZERO,
     };
     if timeout <= client.deadline() {

@@ -2,12 +2,12 @@
 
 pub use crate::health::catalogue::PlanRule;
 use crate::knowledge::Fact;
-use crate::plan::model::{Check, Note, Refusal};
+use crate::units::RuleId;
 
 impl PlanRule {
-    /// Returns the rule with this stable name.
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|rule| rule.name() == name)
+    /// Returns `None` for a fact about etcd.
+    pub fn from_id(id: &RuleId) -> Option<Self> {
+        Self::ALL.iter().copied().find(|rule| rule.name() == id.as_str())
     }
 }
 
@@ -19,51 +19,27 @@ pub(crate) enum FactRule {
     V2ApiOff,
 }
 
-/// What a finding can be reported under: a rule of the planner, or a fact from `modules/etcd`.
-pub(crate) trait RuleName {
-    fn rule_name(&self) -> &str;
-}
-
-impl RuleName for PlanRule {
-    fn rule_name(&self) -> &str {
-        self.name()
+impl From<PlanRule> for RuleId {
+    fn from(rule: PlanRule) -> Self {
+        Self::named(rule.name())
     }
 }
 
-impl RuleName for FactRule {
-    fn rule_name(&self) -> &str {
-        match self {
-            Self::OptionsAccepted => "options-accepted",
-            Self::NoV2Content => "no-v2-content",
-            Self::V2ApiOff => "v2-api-off",
-        }
+impl From<FactRule> for RuleId {
+    fn from(rule: FactRule) -> Self {
+        Self::named(match rule {
+            FactRule::OptionsAccepted => "options-accepted",
+            FactRule::NoV2Content => "no-v2-content",
+            FactRule::V2ApiOff => "v2-api-off",
+        })
     }
 }
 
-impl RuleName for &Fact {
-    fn rule_name(&self) -> &str {
-        &self.name
+impl From<&Fact> for RuleId {
+    fn from(fact: &Fact) -> Self {
+        Self::named(&fact.name)
     }
 }
-
-/// Adds typed access to the `rule` field, which is a string because it may also name a fact.
-macro_rules! rule_accessors {
-    ($($finding:ty),+) => {$(
-        impl $finding {
-            /// The planner's rule, or `None` if `rule` names a fact about etcd.
-            pub fn plan_rule(&self) -> Option<PlanRule> {
-                PlanRule::from_name(&self.rule)
-            }
-
-            /// Whether this was reported under `rule`.
-            pub fn is(&self, rule: PlanRule) -> bool {
-                self.rule == rule.name()
-            }
-        }
-    )+};
-}
-
-rule_accessors!(Check, Note, Refusal);
 
 #[cfg(test)]
 mod tests {
@@ -74,7 +50,7 @@ mod tests {
     #[test]
     fn every_name_identifies_one_rule_and_no_fact() {
         for &rule in PlanRule::ALL {
-            assert_eq!(PlanRule::from_name(rule.name()), Some(rule));
+            assert_eq!(PlanRule::from_id(&rule.into()), Some(rule));
             let fact = KNOWLEDGE.explain(rule.name()).filter(|fact| fact.kind != FactKind::Option);
             assert!(fact.is_none(), "{} is also the name of a fact", rule.name());
         }
@@ -83,7 +59,7 @@ mod tests {
     #[test]
     fn every_fact_rule_is_explained() {
         for rule in [FactRule::OptionsAccepted, FactRule::NoV2Content, FactRule::V2ApiOff] {
-            assert!(KNOWLEDGE.explain(rule.rule_name()).is_some(), "{rule:?}");
+            assert!(KNOWLEDGE.explain(RuleId::from(rule).as_str()).is_some(), "{rule:?}");
         }
     }
 
@@ -114,8 +90,8 @@ mod tests {
         for gate in gates {
             let value = serde_json::to_value(&gate).unwrap();
             let name = value["type"].as_str().unwrap();
-            assert!(PlanRule::from_name(name).is_some(), "no rule explains the gate {name}");
+            assert!(PlanRule::from_id(&RuleId::named(name)).is_some(), "no rule explains the gate {name}");
         }
-        assert!(PlanRule::from_name("v2-settle").is_some());
+        assert!(PlanRule::from_id(&RuleId::named("v2-settle")).is_some());
     }
 }

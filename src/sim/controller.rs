@@ -249,7 +249,7 @@ impl Sim {
             }
             Decision::Refused(refusals) => {
                 let rules: Vec<_> =
-                    refusals.iter().map(|refusal| format!("{} ({})", refusal.rule, refusal.seen)).collect();
+                    refusals.iter().map(|refusal| format!("{} ({})", refusal.rule, refusal.observed)).collect();
                 self.world.log(|_| format!("no plan: {}", rules.join(", ")));
                 self.check_refusals(&refusals);
                 return Ok((Applied::Refused(refusals), false));

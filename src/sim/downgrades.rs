@@ -35,7 +35,7 @@ impl Sim {
         match &self.last {
             Some(Applied::Refused(refusals)) => {
                 self.counts.refused += 1;
-                refusals.iter().map(|refusal| refusal.rule.clone()).collect()
+                refusals.iter().map(|refusal| refusal.rule.to_string()).collect()
             }
             _ => Vec::new(),
         }

@@ -174,7 +174,7 @@ impl Sim {
             }
             if let Some(Applied::Refused(refusals)) = &self.last {
                 self.counts.refused += 1;
-                return refusals.iter().map(|refusal| refusal.rule.clone()).collect();
+                return refusals.iter().map(|refusal| refusal.rule.to_string()).collect();
             }
         }
         if self.world.rng.percent(30) {
@@ -219,7 +219,7 @@ impl Sim {
             match &applied {
                 Applied::NothingToDo => return Ok(true),
                 Applied::Refused(refusals)
-                    if refusals.iter().any(|refusal| self.is_permanent_refusal(&refusal.rule)) =>
+                    if refusals.iter().any(|refusal| self.is_permanent_refusal(refusal.rule.as_str())) =>
                 {
                     self.last = Some(applied);
                     return Ok(false);

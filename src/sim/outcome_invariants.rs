@@ -166,9 +166,9 @@ impl Sim {
     pub fn check_refusals(&mut self, refusals: &[Refusal]) {
         let made_up = self.mutated(Mutation::MadeUpReason);
         for refusal in refusals {
-            let rule = if made_up { "no-alarm" } else { &refusal.rule };
+            let rule = if made_up { "no-alarm" } else { refusal.rule.as_str() };
             if !self.is_true(rule) && (self.mutation.is_none() || made_up) {
-                let what = format!("refused by {}: {}; {}", refusal.rule, refusal.seen, refusal.must);
+                let what = format!("refused by {}: {}; {}", refusal.rule, refusal.observed, refusal.expected);
                 self.world.violate("a-plan-for-every-state", what);
                 return;
             }

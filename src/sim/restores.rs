@@ -64,7 +64,7 @@ impl Sim {
         }
         if let Some(Applied::Refused(refusals)) = &self.last {
             self.counts.refused += 1;
-            return refusals.iter().map(|refusal| refusal.rule.clone()).collect();
+            return refusals.iter().map(|refusal| refusal.rule.to_string()).collect();
         }
         if self.world.rng.percent(30) {
             // A restored cluster must work like any other.
@@ -164,7 +164,7 @@ impl Sim {
             match &result {
                 Applied::Ended(crate::journal::Ending::Succeeded) => return Ok(true),
                 Applied::Refused(refusals)
-                    if refusals.iter().any(|refusal| self.is_permanent_refusal(&refusal.rule)) =>
+                    if refusals.iter().any(|refusal| self.is_permanent_refusal(refusal.rule.as_str())) =>
                 {
                     self.last = Some(result);
                     return Ok(false);
@@ -172,7 +172,7 @@ impl Sim {
                 Applied::Refused(refusals) => {
                     // A restore from scratch was interrupted while writing the marker files, so the hosts name
                     // different restores.
-                    if refusals.iter().any(|refusal| refusal.fix.contains("-from-scratch")) {
+                    if refusals.iter().any(|refusal| refusal.joined_fix().contains("-from-scratch")) {
                         begin = Begin::Anew;
                     }
                     let refusals = refusals.clone();

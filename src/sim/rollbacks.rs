@@ -34,7 +34,7 @@ impl Sim {
         }
         if let Some(Applied::Refused(refusals)) = &self.last {
             self.counts.refused += 1;
-            return refusals.iter().map(|refusal| refusal.rule.clone()).collect();
+            return refusals.iter().map(|refusal| refusal.rule.to_string()).collect();
         }
         if self.world.rng.percent(30) && self.apply_until_done().is_ok_and(|done| done) {
             self.counts.completed += 1;
@@ -88,7 +88,7 @@ impl Sim {
             match &result {
                 Applied::NothingToDo => return Ok(true),
                 Applied::Refused(refusals)
-                    if refusals.iter().any(|refusal| self.is_permanent_refusal(&refusal.rule)) =>
+                    if refusals.iter().any(|refusal| self.is_permanent_refusal(refusal.rule.as_str())) =>
                 {
                     self.last = Some(result);
                     return Ok(false);

@@ -22,7 +22,7 @@ use crate::spec::rule::SpecRule;
 use crate::spec::source::{FileId, Sources};
 use crate::spec::text;
 use crate::spec::value::Value;
-use crate::units::{Minor, Version, has_extension, quorate};
+use crate::units::{Minor, Version, has_extension, listed, quorate};
 
 /// The maximum number of spec files in one directory.
 pub const MAX_FILES: usize = 256;
@@ -340,7 +340,7 @@ fn describe_unknown(name: &str) -> String {
         Some(near) => format!("Blocks of type {shown} are not expected here. Did you mean {near}?"),
         None => format!(
             "Blocks of type {shown} are not expected here. The top-level block types are {}.",
-            text::listed(TOP_LEVEL)
+            listed(TOP_LEVEL)
         ),
     }
 }
@@ -407,7 +407,7 @@ fn evaluate(blocks: &[Blocks], files: &variables::Files, inputs: &Inputs, found:
         let files: Vec<String> = found.spec.iter().map(|path| source::shown_path(path)).collect();
         let detail = format!(
             "No cluster is declared in {}. Add a block such as cluster \"prod\" {{ … }}.",
-            text::listed(files.iter().map(String::as_str).take(5))
+            listed(files.iter().map(String::as_str).take(5))
         );
         let is_repeated = blocks.iter().any(|blocks| !blocks.of_type("cluster").is_empty());
         let detail = if is_repeated {

@@ -64,4 +64,4 @@ pub use sensitive::without_values;
 pub(crate) use source::read_data;
 pub use source::read_pipe;
 pub use takes::{OptionName, Takes};
-pub use text::{did_you_mean, listed, quoted};
+pub use text::{did_you_mean, quoted};

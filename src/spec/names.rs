@@ -4,6 +4,7 @@ use super::blocks;
 use crate::spec::eval::Cx;
 use crate::spec::section::Schema;
 use crate::spec::text;
+use crate::units::listed;
 
 /// The names that other tools, such as etcdctl, use for our arguments.
 const ALIASES: [(&str, &str); 19] = [
@@ -73,7 +74,7 @@ pub fn suggestion(name: &str, what: &str, known: &[&'static str], section: &str)
     match intended_name(name, known) {
         Some(near) => format!("Did you mean {near}?"),
         None if known.is_empty() => format!("A {section} accepts no {what}."),
-        None => format!("Valid {what} in a {section}: {}.", text::listed(known.iter().copied())),
+        None => format!("Valid {what} in a {section}: {}.", listed(known.iter().copied())),
     }
 }
 

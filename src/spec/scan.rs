@@ -8,6 +8,7 @@ use hcl_edit::Ident;
 
 use crate::spec::rule::SpecRule;
 use crate::spec::text;
+use crate::units::escape::Hidden;
 
 /// The maximum nesting depth of brackets, blocks and templates. The parser's own limit is 64.
 pub const MAX_NESTING: usize = 48;
@@ -212,9 +213,9 @@ impl Scanner<'_> {
     /// Rejects control and bidirectional characters in comments too.
     fn check_comment(&mut self, length: usize) {
         let start = self.at;
-        let found = self.text[start..start + length]
-            .char_indices()
-            .find(|(_, c)| !matches!(c, '\n' | '\t') && (text::is_control(*c) || text::is_bidi(*c)));
+        let found = self.text[start..start + length].char_indices().find(|(_, c)| {
+            !matches!(c, '\n' | '\t') && matches!(Hidden::of(*c), Some(Hidden::Control | Hidden::Direction))
+        });
         if let Some((offset, c)) = found {
             let (rule, summary, detail) = describe_stray(c);
             self.fault(rule, start + offset..start + offset + c.len_utf8(), summary, detail);
@@ -469,13 +470,13 @@ fn describe_stray(c: char) -> (SpecRule, &'static str, String) {
             (SpecRule::Syntax, "Typographic quote", format!("Strings must use straight double quotes (\"), not {c}."))
         }
         ';' => (SpecRule::Syntax, "Semicolon", "Separate arguments with newlines, not semicolons.".to_owned()),
-        c if text::is_bidi(c) => {
+        c if Hidden::of(c) == Some(Hidden::Direction) => {
             let detail = format!(
                 "{number} changes the text direction, so the text is displayed differently from how it is parsed."
             );
             (SpecRule::Characters, "Bidirectional control character", detail)
         }
-        c if text::is_control(c) => {
+        c if Hidden::of(c) == Some(Hidden::Control) => {
             (SpecRule::Characters, "Control character", format!("{number} is not allowed in a spec."))
         }
         c if c.is_whitespace() => (
@@ -483,7 +484,7 @@ fn describe_stray(c: char) -> (SpecRule, &'static str, String) {
             "Invisible character",
             format!("{number} looks like a space but is a different character. Replace it with a regular space."),
         ),
-        c if text::is_invisible(c) => (
+        c if Hidden::of(c) == Some(Hidden::Invisible) => (
             SpecRule::Characters,
             "Invisible character",
             format!("{number} is invisible and is not a space. Delete it."),

@@ -17,6 +17,7 @@ use crate::spec::rule::SpecRule;
 use crate::spec::source::{FileId, Site};
 use crate::spec::text;
 use crate::spec::value::Value;
+use crate::units::escape::Hidden;
 
 /// A value with its source location.
 #[derive(Debug, Clone)]
@@ -442,9 +443,9 @@ pub fn check_characters(site: Site, name: &str, text: &str, cx: &mut Cx) -> Resu
     match text.chars().find(|c| text::is_unsafe_char(*c)) {
         None => Ok(()),
         Some(c) => {
-            let kind = if text::is_bidi(c) {
+            let kind = if Hidden::of(c) == Some(Hidden::Direction) {
                 "changes the text direction"
-            } else if text::is_control(c) {
+            } else if Hidden::of(c) == Some(Hidden::Control) {
                 "is a control character"
             } else {
                 "is invisible"

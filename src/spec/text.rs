@@ -1,5 +1,6 @@
 //! Detects deceptive characters and makes text safe to display.
 
+use crate::units::escape::Hidden;
 use icu_segmenter::GraphemeClusterSegmenter;
 
 /// The maximum length of a value quoted in a message.
@@ -7,21 +8,7 @@ const MAX_QUOTE_CHARS: usize = 64;
 
 /// Returns whether `c` is a control character, or reorders or hides text on screen.
 pub fn is_unsafe_char(c: char) -> bool {
-    is_control(c) || is_bidi(c) || is_invisible(c)
-}
-
-pub fn is_control(c: char) -> bool {
-    c.is_control() || matches!(c, '\u{2028}' | '\u{2029}')
-}
-
-/// Returns whether `c` changes the text direction (CVE-2021-42574).
-pub fn is_bidi(c: char) -> bool {
-    matches!(c, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
-}
-
-pub fn is_invisible(c: char) -> bool {
-    matches!(c, '\u{ad}' | '\u{180e}' | '\u{200b}'..='\u{200d}' | '\u{2060}'..='\u{2064}' | '\u{feff}')
-        || matches!(c, '\u{fff9}'..='\u{fffb}' | '\u{e0000}'..='\u{e007f}')
+    Hidden::of(c).is_some_and(|hidden| hidden != Hidden::Modifier)
 }
 
 /// Replaces every unsafe character except newlines with its Unicode escape.
@@ -152,16 +139,6 @@ pub fn is_unquoted(text: &str) -> bool {
 /// Removes the byte order mark that Windows programs put at the start of a file.
 pub fn without_bom(text: &str) -> &str {
     text.strip_prefix('\u{feff}').unwrap_or(text)
-}
-
-/// Joins names as `a, b and c`.
-pub fn listed<'a>(names: impl IntoIterator<Item = &'a str>) -> String {
-    let names: Vec<&str> = names.into_iter().collect();
-    match names.as_slice() {
-        [] => String::new(),
-        [one] => (*one).to_owned(),
-        [all @ .., last] => format!("{} and {last}", all.join(", ")),
-    }
 }
 
 #[cfg(test)]

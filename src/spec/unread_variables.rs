@@ -31,7 +31,7 @@ pub(super) fn warn(read: &[FileId], is_declared: impl Fn(&str) -> bool, cx: &mut
         let detail = format!(
             "{} sets {}, but is not loaded automatically. Rename it to {stem}.auto.hclvars{json}, or pass it with -var-file.",
             text::quoted(&name),
-            super::listed(variables.iter().map(String::as_str))
+            crate::units::listed(variables.iter())
         );
         cx.reports.warning(SpecRule::VariableFile, None, "Variable file is ignored", detail);
     }

@@ -171,7 +171,7 @@ fn repairs_edits_of_kubeadm_and_undone_restores_keep_their_meaning() {
     assert_eq!(count("undone-restore", |work| matches!(work, Work::RevertData { .. })), 3);
     assert_loads::<Replacement>(&fixture("82c32f8b/undone-restore", "restore.replacing"));
     assert!(last_run("voters").0.corrects_voters);
-    assert_eq!(last_run("former-options").0.kind(), PlanKind::Restore);
+    assert_eq!(last_run("signed-restore").0.kind(), PlanKind::Restore);
 }
 
 #[test]

@@ -4,27 +4,50 @@
 //! could clear the screen, and a right-to-left override could make `3.2.32` read as a different version. Nothing here
 //! truncates or drops text: every hidden character is written as an escape such as `\u{1b}`.
 
-/// Returns whether a character is invisible, reorders other characters, or controls the terminal.
-pub fn is_hidden(c: char) -> bool {
-    c.is_control()
-        || matches!(c,
+/// How a character can deceive a reader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Hidden {
+    /// It controls the terminal, or breaks the line.
+    Control,
+    /// It changes the text direction (CVE-2021-42574).
+    Direction,
+    Invisible,
+    /// It is invisible alone, but part of ordinary text such as an emoji, so a spec may contain it.
+    Modifier,
+}
+
+impl Hidden {
+    pub fn of(c: char) -> Option<Self> {
+        Some(match c {
+            _ if c.is_control() => Self::Control,
+            '\u{2028}' | '\u{2029}' => Self::Control,
+            '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => Self::Direction,
             '\u{ad}'                    // soft hyphen
-            | '\u{34f}'                 // combining grapheme joiner
-            | '\u{61c}'                 // Arabic letter mark
-            | '\u{115f}' | '\u{1160}'   // Hangul fillers: blank
-            | '\u{17b4}' | '\u{17b5}'
-            | '\u{180b}'..='\u{180f}'   // Mongolian selectors and vowel separator
-            | '\u{200b}'..='\u{200f}'   // zero width, direction marks
-            | '\u{2028}'..='\u{202e}'   // line and paragraph separators, bidi embeddings and overrides
-            | '\u{2060}'..='\u{206f}'   // word joiner, invisible operators, bidi isolates
-            | '\u{3164}' | '\u{ffa0}'   // Hangul fillers
-            | '\u{fe00}'..='\u{fe0f}'   // variation selectors
+            | '\u{180e}'                // Mongolian vowel separator
+            | '\u{200b}'..='\u{200d}'   // zero width
+            | '\u{2060}'..='\u{2064}'   // word joiner, invisible operators
             | '\u{feff}'                // byte order mark
-            | '\u{fff0}'..='\u{fffb}'   // unassigned, interlinear annotations
+            | '\u{fff9}'..='\u{fffb}'   // interlinear annotations
+            | '\u{e0000}'..='\u{e007f}' // tags
+            => Self::Invisible,
+            '\u{34f}'                   // combining grapheme joiner
+            | '\u{115f}' | '\u{1160}' | '\u{3164}' | '\u{ffa0}' // Hangul fillers
+            | '\u{17b4}' | '\u{17b5}'   // Khmer inherent vowels
+            | '\u{180b}'..='\u{180d}' | '\u{180f}' // Mongolian selectors
+            | '\u{2065}' | '\u{206a}'..='\u{206f}' // deprecated format controls
+            | '\u{fe00}'..='\u{fe0f}' | '\u{e0080}'..='\u{e0fff}' // variation selectors
+            | '\u{fff0}'..='\u{fff8}'   // unassigned
             | '\u{1bca0}'..='\u{1bca3}' // shorthand format controls
             | '\u{1d173}'..='\u{1d17a}' // musical format controls
-            | '\u{e0000}'..='\u{e0fff}' // tags
-        )
+            => Self::Modifier,
+            _ => return None,
+        })
+    }
+}
+
+/// Returns whether a character is invisible, reorders other characters, or controls the terminal.
+pub fn is_hidden(c: char) -> bool {
+    Hidden::of(c).is_some()
 }
 
 /// Escapes text for a single line. Line breaks and tabs are escaped too.

@@ -16,18 +16,6 @@ pub trait Hinted: Display {
         Problem::observed(one_line(&self.to_string())).fixes(self.fixes())
     }
 
-    /// The fixes as text.
-    fn hints(&self) -> Vec<String> {
-        Fix::texts(&self.fixes())
-    }
-
-    /// The message with its hints in parentheses, for a notice that has no separate place for them.
-    fn with_inline_hints(&self) -> String {
-        let advice = self.hints();
-        let todo = if advice.is_empty() { String::new() } else { format!(" (fix: {})", advice.join("; ")) };
-        format!("{}{todo}", one_line(&self.to_string()))
-    }
-
     /// The message, with each fix on a line of its own.
     #[cfg(test)]
     fn with_fixes(&self) -> String {

@@ -17,6 +17,7 @@ mod identity;
 mod ids;
 pub(crate) mod image;
 mod interface;
+mod list;
 mod names;
 mod paths;
 mod permission;
@@ -33,9 +34,7 @@ mod version;
 
 pub(crate) use as_text::stored_as_text;
 pub(crate) use feature::MissingFeature;
-pub(crate) use fixes::{
-    ConstFix, Fix, FixStep, HostAction, Invocation, SpecEdit, TypedFixes, const_fix, fix, mention, quorate,
-};
+pub(crate) use fixes::{ConstFix, Fix, FixStep, HostAction, Invocation, SpecEdit, const_fix, fix, mention, quorate};
 pub use go_duration::GoDuration;
 pub use hinted::Hinted;
 pub(crate) use hinted::one_line;
@@ -44,6 +43,7 @@ pub(crate) use identity::{Anchor, BranchId, ClusterIdentity};
 pub(crate) use ids::Hasher;
 pub use ids::{ClusterId, MemberId, RaftIndex, RaftTerm, Revision, Sha256};
 pub(crate) use interface::interface;
+pub use list::listed;
 pub(crate) use names::is_account_name;
 pub use names::{ClusterName, MemberName, NameError};
 pub(crate) use paths::has_extension;
@@ -51,7 +51,7 @@ pub use paths::{absolute, is_below};
 pub(crate) use permission::{Access, KeyRange, Permission};
 pub(crate) use problem::Problem;
 pub(crate) use rule::rules;
-pub use rule::{Rule, RuleKind};
+pub use rule::{Rule, RuleId, RuleKind};
 pub use secrets::{HIDDEN, is_secret, without_secrets};
 pub use shell::{shell_word, shell_words};
 pub use sizes::{Age, Bytes, Span, SpanError};

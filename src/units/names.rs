@@ -101,6 +101,12 @@ pub(crate) fn is_account_name(name: &str) -> bool {
     has_valid_start && name.len() <= 32 && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
 }
 
+impl AsRef<str> for MemberName {
+    fn as_ref(&self) -> &str {
+        self.as_str()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

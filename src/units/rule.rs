@@ -1,9 +1,13 @@
 //! Rules with stable names. Each module defines its own rules, using [`rules!`] for those that errors refer to.
 
-use serde::Serialize;
+use std::fmt;
+
+use serde::{Deserialize, Serialize, Serializer};
+
+use super::ConstFix;
 
 /// A rule or gate, as shown by `quorate explain NAME`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, Copy, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Rule {
     pub name: &'static str,
@@ -12,8 +16,47 @@ pub struct Rule {
     pub what: &'static str,
     pub why: &'static str,
     /// How to fix a violation. Empty if no action is needed.
-    #[serde(skip_serializing_if = "str::is_empty")]
-    pub fix: &'static str,
+    #[serde(skip_serializing_if = "is_empty", serialize_with = "serialize_fix")]
+    #[cfg_attr(test, schemars(with = "String"))]
+    pub fix: ConstFix,
+}
+
+fn is_empty(fix: &ConstFix) -> bool {
+    fix().is_empty()
+}
+
+fn serialize_fix<S: Serializer>(fix: &ConstFix, serializer: S) -> Result<S::Ok, S::Error> {
+    fix().serialize(serializer)
+}
+
+/// The name of any rule that `explain` knows. It is open, because a user's `modules` may add facts, and a stored plan may name
+/// a rule that no longer exists.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(inline, description = ""))]
+#[serde(transparent)]
+pub struct RuleId(String);
+
+impl RuleId {
+    pub fn named(name: &str) -> Self {
+        Self(name.to_owned())
+    }
+
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl fmt::Display for RuleId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+#[cfg(any(test, feature = "sim"))]
+impl PartialEq<&str> for RuleId {
+    fn eq(&self, name: &&str) -> bool {
+        self.0 == *name
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -63,10 +106,13 @@ macro_rules! rules {
             /// Returns the fix for errors that have none of their own.
             #[allow(dead_code, reason = "every error in a spec has its own")]
             pub(crate) fn fix(self) -> $crate::units::Fix {
-                let fix = match self {
-                    $(Self::$variant => $crate::units::const_fix!($fix),)+
-                };
-                (fix.build)().into_clause()
+                (RULES[self as usize].fix)().into_clause()
+            }
+        }
+
+        impl From<$list> for $crate::units::RuleId {
+            fn from(rule: $list) -> Self {
+                Self::named(rule.name())
             }
         }
 
@@ -78,7 +124,7 @@ macro_rules! rules {
 
         /// The description of each rule, for `explain`.
         pub const RULES: &[$crate::units::Rule] = &[
-            $($crate::units::Rule { name: $name, kind: $kind, what: $what, why: $why, fix: $crate::units::const_fix!($fix).text },)+
+            $($crate::units::Rule { name: $name, kind: $kind, what: $what, why: $why, fix: $crate::units::const_fix!($fix) },)+
         ];
     };
 }

@@ -81,6 +81,10 @@ impl Again {
         fixes.into_iter().map(|fix| self.complete(fix)).collect()
     }
 
+    pub(crate) fn complete_problem<R>(&self, problem: &mut crate::units::Problem<R>) {
+        problem.fixes = self.complete_all(std::mem::take(&mut problem.fixes));
+    }
+
     pub(crate) fn invocation(&self) -> Invocation {
         Invocation { args: self.parts().1.to_vec(), line: self.command(), is_complete: true, note: self.note() }
     }
@@ -91,11 +95,10 @@ impl Again {
 
     /// Adds this command's options to a step that runs quorate.
     pub(crate) fn complete_step(&self, step: &mut CureStep) {
-        if let Some(fix) = step.typed.take().map(|fix| self.complete(fix)) {
-            step.text = fix.to_string();
-            step.typed = Some(fix);
-        }
-        let CureAction::Command { args } = &step.action else { return };
+        let CureAction::Command { args } = &step.action else {
+            step.text = self.complete(std::mem::take(&mut step.text));
+            return;
+        };
         let line = shell_words(&[self.parts().0, args, &self.spec_options()].concat());
         let completed =
             CureStep::command(Invocation { args: args.clone(), line, is_complete: true, note: self.note() });

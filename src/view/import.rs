@@ -6,10 +6,11 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::session::Imported;
+use crate::units::listed;
 use crate::view::health::causes::write_causes;
 use crate::view::output::Output;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{count, listed};
+use crate::view::terminal::words::count;
 
 /// How one host of an inventory is reached. A null is left to the SSH configuration.
 #[derive(serde::Serialize)]
@@ -54,7 +55,7 @@ pub fn import_json(file: &Path, cluster: &str, imported: &Imported) -> Value {
         cluster,
         version: &imported.version,
         members: &imported.members,
-        problems: &imported.problems,
+        problems: imported.problems.iter().map(crate::units::Problem::paragraph).collect(),
         causes: &imported.causes,
         external: imported.note.as_deref(),
     }
@@ -95,12 +96,14 @@ pub fn import_text(file: &Path, cluster: &str, imported: &Imported, plan: &str, 
     } else if !imported.causes.is_empty() {
         page.text(0, Tone::Warn, "The cluster is unhealthy. Comments in the file mark what could not be checked.");
         let others = imported.problems.iter().skip(imported.causes.len());
-        others.for_each(|problem| page.row(2, &[cell(Tone::Warn, "-", 2)], Tone::Plain, problem));
+        others.for_each(|problem| {
+            page.row(2, &[cell(Tone::Warn, "-", 2)], Tone::Plain, &problem.paragraph().to_plain_text())
+        });
         write_causes(&mut page, &imported.causes, false);
     } else {
         page.text(0, Tone::Warn, &format!("Check the following, then run `{plan}`:"));
         for problem in &imported.problems {
-            page.row(2, &[cell(Tone::Warn, "-", 2)], Tone::Plain, problem);
+            page.row(2, &[cell(Tone::Warn, "-", 2)], Tone::Plain, &problem.paragraph().to_plain_text());
         }
     }
     page.finish()

@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::erased::Order as _;
 use crate::plan::model::{Plan, Refusal};
 use crate::units::escape::escape_json;
+use crate::units::{Problem, RuleId};
 use crate::view::output::Output;
 
 /// The format version of all objects in this file.
@@ -29,7 +30,8 @@ pub(crate) fn plan_json(plan: &Plan, rehearsal: Option<&crate::session::rehearse
 pub fn refusals_json(cluster: &str, refusals: &[Refusal]) -> Value {
     let mut reasons: Vec<&Refusal> = refusals.iter().collect();
     reasons.order();
-    Output::Refused { cluster, count: reasons.len(), refusals: reasons }.to_value()
+    Output::Refused { cluster, count: reasons.len(), refusals: reasons.into_iter().map(Into::into).collect() }
+        .to_value()
 }
 
 /// Renders the differences that make a saved plan stale.
@@ -37,9 +39,10 @@ pub fn stale_json(differences: &[String]) -> Value {
     Output::Stale { rule: crate::view::plans::refusal::STALE, count: differences.len(), differences }.to_value()
 }
 
-/// Renders any other error, with its rule if it has one.
-pub fn error_json(message: &str, todo: &[String], rule: Option<&str>) -> Value {
-    Output::Error { cluster: None, rule, message, todo }.to_value()
+/// Renders any other error.
+pub fn error_json(problem: &Problem<RuleId>) -> Value {
+    Output::Error { cluster: None, rule: Some(problem.rule.as_str()), message: &problem.observed, todo: &problem.fixes }
+        .to_value()
 }
 
 /// Serializes a value as one terminal-safe line, including the newline.
@@ -50,7 +53,8 @@ pub fn json_line(value: &impl Serialize) -> String {
     match serde_json::to_string(value) {
         Ok(text) => escape_json(&text) + "\n",
         Err(error) => {
-            escape_json(&error_json(&format!("cannot serialize as JSON: {error}"), &[], None).to_string()) + "\n"
+            let message = &format!("cannot serialize as JSON: {error}");
+            escape_json(&Output::Error { cluster: None, rule: None, message, todo: &[] }.to_value().to_string()) + "\n"
         }
     }
 }

@@ -121,7 +121,7 @@ pub(crate) enum Output<'a> {
         version: &'a Version,
         members: &'a [String],
         /// What a plan reports other than "no changes", and permissions that the account lacks.
-        problems: &'a [String],
+        problems: Vec<crate::units::Fix>,
         /// What is wrong with the cluster, as `status` reports it.
         causes: &'a [Cause],
         /// Why the runtime is `external`, if it is.
@@ -150,7 +150,7 @@ pub(crate) enum Output<'a> {
     /// There is nothing to roll back: `rollback`, `plan -rollback`.
     NothingToRollBack { cluster: &'a str, why: &'a str },
     /// The reasons why there is no safe plan.
-    Refused { cluster: &'a str, count: usize, refusals: Vec<&'a Refusal> },
+    Refused { cluster: &'a str, count: usize, refusals: Vec<RefusalJson<'a>> },
     /// What has changed since a saved plan was made.
     Stale {
         /// A rule name for `explain`.
@@ -240,7 +240,7 @@ pub(crate) enum Output<'a> {
         /// A rule name for `explain`, if the error has one.
         rule: Option<&'a str>,
         message: &'a str,
-        todo: &'a [String],
+        todo: &'a [crate::units::Fix],
     },
     /// The meaning of a name: `explain NAME`.
     Explanation {
@@ -371,4 +371,39 @@ pub(crate) struct Label {
 pub(crate) struct NameEntry<'a> {
     pub name: &'a str,
     pub what: &'a str,
+}
+
+/// One reason why a plan was refused. There may be several.
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Refusal"))]
+pub(crate) struct RefusalJson<'a> {
+    /// The stable name of the rule.
+    rule: &'a str,
+    member: Option<&'a crate::units::MemberName>,
+    host: Option<&'a str>,
+    /// What was observed.
+    seen: &'a str,
+    /// What is expected.
+    must: &'a str,
+    /// How to fix it.
+    fix: crate::units::Fix,
+    source: Option<&'a str>,
+    /// The file changes that quorate would make if the spec allowed them, in `diff -u` format.
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    diff: &'a [String],
+}
+
+impl<'a> From<&'a Refusal> for RefusalJson<'a> {
+    fn from(refusal: &'a Refusal) -> Self {
+        Self {
+            rule: refusal.rule.as_str(),
+            member: refusal.member.as_ref(),
+            host: refusal.host.as_deref(),
+            seen: &refusal.observed,
+            must: &refusal.expected,
+            fix: refusal.joined_fix(),
+            source: refusal.source.as_deref(),
+            diff: &refusal.diff,
+        }
+    }
 }

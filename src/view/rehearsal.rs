@@ -8,12 +8,12 @@ use serde_json::{Value, json};
 
 use crate::plan::model::{PhaseKind, Plan, RehearsalVerdict, Unrehearsed};
 use crate::session::rehearse::{Phase, Rehearsal};
-use crate::units::{MemberName, Version};
+use crate::units::{MemberName, Version, listed};
 use crate::view::again::Again;
 use crate::view::output::Output;
 use crate::view::report::render;
 use crate::view::terminal::page::{Page, Style, Tone};
-use crate::view::terminal::words::{listed, milliseconds};
+use crate::view::terminal::words::milliseconds;
 
 const TEMPLATE: &str = include_str!("report/rehearsal.html.j2");
 /// The lines of a failed phase's output that a terminal shows. The report has more.

@@ -25,7 +25,8 @@ pub(super) fn lines(fix: &Fix) -> Vec<Line> {
             FixStep::Text(text) if prose.is_empty() && !lines.is_empty() => {
                 prose.push_str(text.trim_start_matches([',', ';', ':', '.', ' ']));
             }
-            step => prose.push_str(&step.to_string()),
+            FixStep::Text(text) => prose.push_str(text),
+            FixStep::Mention(command) => prose.push_str(&command.to_string()),
         }
     }
     if !prose.is_empty() || lines.is_empty() {

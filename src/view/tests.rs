@@ -519,7 +519,7 @@ fn backups_are_listed_verified_and_pruned() {
         Verified {
             id: "bb".to_owned(),
             size: Bytes::mebi(41),
-            problem,
+            problem: Option::<String>::map(problem, Into::into),
             decrypted: None,
             log: None,
             is_database: false,
@@ -556,10 +556,10 @@ fn leftovers_are_listed_before_removal() {
                 Some("needed to roll back the last run"),
             ),
         ],
-        unseen: vec!["m3: no response".to_owned()],
+        unseen: vec!["m3: no response".into()],
         removed: vec!["this machine: /srv/prod/.quorate/scratch/x".to_owned()],
         freed: Bytes::mebi(41),
-        failed: vec!["m1: /var/lib/etcd.quorate-r1-v3.1.20 (process 7 has it open)".to_owned()],
+        failed: vec!["m1: /var/lib/etcd.quorate-r1-v3.1.20 (process 7 has it open)".into()],
     };
     assert_snapshot!(format!(
         "{}\n{}",

@@ -5,11 +5,11 @@ use serde_json::Value;
 use crate::facts::holds::{Hold, OutOfService, Reservation};
 use crate::plan::commands::unattended::{Agenda, Chore, Delay, DueChore, Expiring, Hindrance, MAX_REPLACEMENTS, Owed};
 use crate::session::maintain::MaintenanceCheck;
-use crate::units::{ClusterName, MemberName, Timestamp, quorate};
+use crate::units::{ClusterName, MemberName, Timestamp, listed, quorate};
 use crate::view::fleet::{ClusterOutcome, Row};
 use crate::view::output::Output;
 use crate::view::terminal::page::{Page, Style, Tone};
-use crate::view::terminal::words::{listed, names};
+use crate::view::terminal::words::names;
 
 fn line(tone: Tone, text: &str, style: Style) -> String {
     let mut page = Page::new(style.unwrapped());

@@ -121,8 +121,10 @@ impl Service {
                 if self.counts.notices > sent_before {
                     *failures = if failed.is_empty() { 0 } else { *failures + 1 };
                 }
-                let named =
-                    |one: Trouble| Trouble { seen: format!("cluster {}: {}", checked.cluster, one.seen), ..one };
+                let named = |one: Trouble| Trouble {
+                    observed: format!("cluster {}: {}", checked.cluster, one.observed),
+                    ..one
+                };
                 problems.extend(failed.into_iter().map(named));
             }
         }

@@ -87,6 +87,9 @@ impl JobNotifier {
         {
             failures.extend(self.sender.post(url, Some(ALERTS), &Value::Array(alerts), "Alertmanager").await.err());
         }
-        failures.into_iter().map(|why| Trouble::not_delivered(format!("cluster {cluster}: {why}"))).collect()
+        failures
+            .into_iter()
+            .map(|why| crate::drift::trouble::not_delivered(format!("cluster {cluster}: {why}")))
+            .collect()
     }
 }

@@ -154,7 +154,7 @@ async fn check_loop(
         let result = tokio::time::timeout(CHECK_TIMEOUT, check()).await.unwrap_or_else(|_| CheckResult {
             cluster: None,
             policy: None,
-            drift: Err(Trouble::timed_out()),
+            drift: Err(crate::drift::trouble::timed_out()),
         });
         counts.looks += 1;
         counts.failed_looks += u64::from(result.drift.is_err());

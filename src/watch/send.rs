@@ -72,7 +72,7 @@ impl Sender {
             counts.notices += 1;
             let Err(why) = result else { return true };
             counts.failed_notices += 1;
-            problems.push(Trouble::not_delivered(why));
+            problems.push(crate::drift::trouble::not_delivered(why));
             false
         };
         if let Some(url) = &policy.webhook {
@@ -137,7 +137,7 @@ fn reason(error: reqwest::Error) -> String {
 }
 
 fn check_outcome(last: &Last) -> Result<&Drift, &str> {
-    last.drift.as_ref().map_err(|trouble| trouble.seen.as_str())
+    last.drift.as_ref().map_err(|trouble| trouble.observed.as_str())
 }
 
 /// Records when each finding was first observed.
@@ -173,7 +173,7 @@ fn alerts(notified: &NotificationState, last: &Last, every: Span) -> Option<Valu
         // After a failed check, earlier findings are not known to be resolved.
         Err(why) => {
             active.extend(before.values().map(alert));
-            active.push(Alert::Blind { why: &why.seen, since: at });
+            active.push(Alert::Blind { why: &why.observed, since: at });
         }
     }
     if active.is_empty() && resolved.is_empty() {

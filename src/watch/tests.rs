@@ -25,7 +25,7 @@ fn check_result(situation: Situation, policy: &DriftPolicy) -> CheckResult {
 }
 
 fn failed_check() -> CheckResult {
-    CheckResult { cluster: None, policy: None, drift: Err(Trouble::example("cannot check any host <b>")) }
+    CheckResult { cluster: None, policy: None, drift: Err(crate::drift::trouble::example("cannot check any host <b>")) }
 }
 
 /// Returns a port that was free a moment ago.
@@ -246,7 +246,7 @@ async fn a_failed_notification_is_retried_and_never_shows_the_url() {
         run_service(vec![check_result(healthy("3.5.37").down("m3"), &policy)], None, async |checks| checks >= 3).await;
     assert_eq!(hook.got().len(), 1);
     let problems: Vec<&str> =
-        reported.iter().flat_map(|(_, problems)| problems).map(|problem| problem.seen.as_str()).collect();
+        reported.iter().flat_map(|(_, problems)| problems).map(|problem| problem.observed.as_str()).collect();
     assert_eq!(problems, ["cannot notify the webhook: it responded with 500 Internal Server Error (after 3 attempts)"]);
     let counts = reported.last().unwrap().0.counts;
     assert_eq!((counts.notices, counts.failed_notices), (2, 1));
@@ -254,7 +254,7 @@ async fn a_failed_notification_is_retried_and_never_shows_the_url() {
     let reported =
         run_service(vec![check_result(healthy("3.5.37").down("m3"), &unreachable)], None, async |checks| checks >= 1)
             .await;
-    let problem = &reported[0].1[0].seen;
+    let problem = &reported[0].1[0].observed;
     assert!(problem.contains("refused") && !problem.contains("secret"), "{problem}");
 }
 

@@ -7,7 +7,7 @@
 use std::fmt::Write as _;
 use std::fs;
 
-use quorate::for_tests::{KnownName, MEANINGS, RuleKind, all_rules, definition, examples_of, known_names};
+use quorate::for_tests::{KnownName, MEANINGS, RuleKind, definition, examples_of, known_names, rules_of};
 
 use crate::pages::root;
 
@@ -179,9 +179,10 @@ fn rules() -> String {
         (RuleKind::Command, "Command rules", "Errors that end a command."),
     ] {
         let _ = writeln!(page, "## {title}\n\n{about}\n\n| name | rule | why | what to do |\n|---|---|---|---|");
-        for rule in all_rules().filter(|rule| rule.kind == kind) {
-            let _ =
-                writeln!(page, "| `{}` | {} | {} | {} |", rule.name, cell(rule.what), cell(rule.why), cell(rule.fix));
+        for rule in rules_of(kind) {
+            let [name, what, why, fix] =
+                ["name", "what", "why", "fix"].map(|key| cell(rule[key].as_str().unwrap_or_default()));
+            let _ = writeln!(page, "| `{name}` | {what} | {why} | {fix} |");
         }
         page.push('\n');
     }

@@ -11,19 +11,14 @@ use crate::backup::formats::opened::{Opened, PlainCopy};
 use crate::backup::formats::rebuilt;
 use crate::backup::stores::background::in_background;
 use crate::facts::data_swap::UNLEASED;
-use crate::units::{Revision, fix, mention};
+use crate::units::Revision;
 
 /// The keys are deleted in one more revision, as if their leases had expired. The same backup gives the same snapshot again,
 /// which an interrupted restore relies on. The result has an ID of its own, so that no such restore mixes the two.
 pub(crate) async fn without_leased_keys(mut opened: Opened, scratch: &Path) -> Result<Opened, BackupError> {
     super::snapshot_file::verify_file(&mut opened, &|_| ()).await?;
     let (Some(source), None) = (opened.snapshot.clone(), &opened.v2_archive) else {
-        let reason = fix!(
-            "it has v2 keys, so its leased keys cannot be left out. Write its snapshot to a file with ",
-            mention!("backup", "export", "-out=snapshot.db", opened.kept.path.display()),
-            ", and restore that file"
-        );
-        return Err(BackupError::File { path: opened.kept.path, reason: reason.to_string() });
+        return Err(BackupError::LeasedKeysInV2 { path: opened.kept.path });
     };
     let scratch = Arc::new(PartDir::temporary(scratch)?);
     in_background(&|_| (), move |_| {

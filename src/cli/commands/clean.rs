@@ -12,7 +12,7 @@ use crate::cli::session::runtime;
 use crate::cli::{approve, session};
 use crate::plan::commands::leftovers::Extent;
 use crate::session::{Cleaning, Place, Session};
-use crate::units::{Bytes, fix, quorate};
+use crate::units::{Bytes, Problem, fix, quorate};
 use crate::view::{CleanReport, Left, clean_done_text, clean_json, clean_text};
 
 /// Remove files that quorate no longer needs from the hosts.
@@ -83,7 +83,7 @@ async fn clean(args: &CleanArgs, context: &Context, session: &Session, cleaning:
         let cleaned = session.clean(cleaning).await.map_err(failure_of)?;
         report.removed = cleaned.gone.iter().map(|(place, path)| format!("{}: {path}", place_label(place))).collect();
         report.freed = cleaned.size;
-        report.failed = cleaned.left;
+        report.failed = cleaned.left.iter().map(Problem::paragraph).collect();
         screen.print_text(|style| clean_done_text(&report, style));
     }
     if screen.format == Format::Json {
@@ -103,7 +103,7 @@ fn report(args: &CleanArgs, cleaning: &Cleaning) -> CleanReport {
     CleanReport {
         dry_run: args.dry_run,
         found: left.collect(),
-        unseen: cleaning.unseen.clone(),
+        unseen: cleaning.unseen.iter().map(Problem::paragraph).collect(),
         removed: Vec::new(),
         freed: Bytes(0),
         failed: Vec::new(),

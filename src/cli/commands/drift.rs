@@ -148,7 +148,7 @@ fn write_failed(args: &DriftArgs, cluster: &str, started: Instant, failure: &Fai
         write(path, &drift_metrics(cluster, Looked::Failed, started.elapsed(), now))?;
     }
     if let Some(path) = &args.junit {
-        write(path, &drift_junit_failed(cluster, &failure.summarize().seen, now))?;
+        write(path, &drift_junit_failed(cluster, &failure.summarize().observed, now))?;
     }
     Ok(())
 }
@@ -161,7 +161,7 @@ fn run_on_schedule(args: &DriftArgs, every: Span, context: &Context) -> Result<E
         let signals = Signals::listen()?;
         let on_check = |last: &Last, problems: &[Trouble]| print_check(args, context, last, problems);
         let ran = watch::run(options, async || reload_and_check(context).await, on_check, signals.stop()).await;
-        ran.map_err(|error| Failure::of_problem(CommandRule::MachineFit, error.problem()))
+        ran.map_err(|error| Failure::ruled(CommandRule::MachineFit, error.problem()))
     })?;
     Ok(Exit::Success)
 }
@@ -180,7 +180,7 @@ fn print_check(args: &DriftArgs, context: &Context, last: &Last, problems: &[Tro
     let screen = &context.screen;
     screen.out.write(&match (screen.format, &last.drift) {
         (Format::Json, Ok(drift)) => screen.json(drift_json(drift)),
-        (Format::Json, Err(Trouble { rule, seen, todo, .. })) => json_line(&error_json(seen, todo, Some(rule))),
+        (Format::Json, Err(trouble)) => json_line(&error_json(trouble)),
         (Format::Human, _) => check_log_text(last, log_style(&screen.terminal)),
     });
     publish(args, problems, screen, || watch_metrics(Some(last)));
@@ -278,10 +278,9 @@ fn collect(args: &DriftArgs, fleet: &Fleet, context: &Context) -> Result<(Vec<Ch
     let max_age = args.shards.max_age.map_or(DEFAULT_MAX_AGE, Span::duration);
     let Some((shards, mut reported)) = fleet.collect_shards(name, max_age).map_err(failure_of)? else {
         let sweep = name.map(|name| format!(" of sweep {name}")).unwrap_or_default();
-        return Err(Failure::with_fixes(
+        return Err(Failure::ruled(
             CommandRule::ShardsReported,
             format!("no shard{sweep} has stored a result in {}", fleet.state_location().display()),
-            Vec::new(),
         ));
     };
     let program = again::program(context.chdir.as_deref());
@@ -289,7 +288,7 @@ fn collect(args: &DriftArgs, fleet: &Fleet, context: &Context) -> Result<(Vec<Ch
     let check_of = |cluster: &ClusterName| {
         if let Some(mut checked) = reported.remove(cluster) {
             for finding in checked.drift.iter_mut().flat_map(|drift| &mut drift.findings) {
-                finding.set_fix(program.complete(finding.typed_fix()));
+                program.complete_problem(finding);
             }
             return checked;
         }
@@ -336,6 +335,6 @@ fn sweep_on_schedule(args: &DriftArgs, every: Span, context: &Context) -> Result
     };
     let options = watch::Options { every, listen: args.listen };
     let ran = watch::fleet::run(driver.runtime.handle(), options, None, sweep_once, on_sweep, signals.stop());
-    ran.map_err(|error| Failure::of_problem(CommandRule::MachineFit, error.problem()))?;
+    ran.map_err(|error| Failure::ruled(CommandRule::MachineFit, error.problem()))?;
     Ok(Exit::Success)
 }

@@ -13,8 +13,8 @@ use crate::cli::failure::{Failure, failure_of};
 use crate::cli::screen::{Format, Screen};
 use crate::knowledge::Knowledge;
 use crate::session::{CommandRule, knowledge_of};
-use crate::spec::{Inputs, did_you_mean, listed, load};
-use crate::units::{Fix, Minor, Version, fix, quorate};
+use crate::spec::{Inputs, did_you_mean, load};
+use crate::units::{Fix, Minor, Problem, Version, fix, listed, quorate};
 use crate::view::{Explained, all_rules, explain_json, explain_text, json_line, names_json, names_text};
 
 /// Explain a rule, gate, etcd fact, option or rung.
@@ -126,15 +126,8 @@ fn unknown(name: &str, knowledge: &Knowledge) -> Failure {
     let suggestion = suggestion.or_else(|| {
         (!containing.is_empty()).then(|| format!("names that contain it: {}", listed(containing.iter().copied())))
     });
-    Failure::with_fixes(
-        CommandRule::CommandLine,
-        format!("unknown name \"{name}\""),
-        suggestion
-            .map(Fix::from)
-            .into_iter()
-            .chain([fix!("run ", quorate!("explain"), " to list all names")])
-            .collect(),
-    )
+    let fixes = suggestion.map(Fix::from).into_iter().chain([fix!("run ", quorate!("explain"), " to list all names")]);
+    Failure::ruled(CommandRule::CommandLine, Problem::observed(format!("unknown name \"{name}\"")).fixes(fixes))
 }
 
 #[cfg(test)]

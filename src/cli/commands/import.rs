@@ -189,7 +189,7 @@ fn parent_dir(file: &Path) -> &Path {
 /// All files in a directory form one spec, and two clusters with the same name would make it invalid.
 fn already_declared(out: &Path, request: &ImportRequest) -> Failure {
     Failure::hinted(
-        CommandRule::FileUsable,
+        CommandRule::ImportClear,
         format!("{}: the spec in this directory already declares a cluster \"{}\"", out.display(), request.cluster),
         "if this is a different cluster, choose another name with -name=NAME, or another directory with \
              -out=DIR/FILE",

@@ -12,7 +12,7 @@ use crate::cli::exit::{Exit, MEANINGS};
 use crate::cli::failure::Failure;
 use crate::session::CommandRule;
 use crate::spec::{did_you_mean, quoted};
-use crate::units::{Fix, fix, quorate};
+use crate::units::{Fix, Problem, fix, quorate};
 use crate::view::changed_file_text;
 
 /// Show a command's manual page, or write all pages to a directory.
@@ -54,12 +54,12 @@ fn run(args: &ManArgs, invocation: &Invocation) -> Result<Exit, Failure> {
     let page = page.ok_or_else(|| {
         let names: Vec<&str> = pages.iter().map(|page| page.path.as_str()).filter(|path| !path.is_empty()).collect();
         let suggestion = did_you_mean(&wanted, names).map(|name| format!("did you mean {name}?"));
-        let todo = suggestion
-            .map(Fix::from)
-            .into_iter()
-            .chain([fix!("run ", quorate!("help"), " to list all commands")])
-            .collect();
-        Failure::with_fixes(CommandRule::CommandLine, format!("unknown command {}", quoted(&wanted)), todo)
+        let todo =
+            suggestion.map(Fix::from).into_iter().chain([fix!("run ", quorate!("help"), " to list all commands")]);
+        Failure::ruled(
+            CommandRule::CommandLine,
+            Problem::observed(format!("unknown command {}", quoted(&wanted))).fixes(todo),
+        )
     })?;
     if !(std::io::stdout().is_terminal() && show_with_man(&page.text)) {
         screen.out.write(&page.text);

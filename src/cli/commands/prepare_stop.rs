@@ -83,7 +83,7 @@ async fn prepare(args: &PrepareStopArgs, context: &Context) -> Result<Exit, Fail
         };
         if started.elapsed() >= next_report {
             let reporter = context.screen.reporter(None);
-            reporter.event(&Event::Notice { text: format!("{member} cannot stop yet: {}", failure.summarize().seen) });
+            reporter.event(&Event::notice(format!("{member} cannot stop yet: {}", failure.summarize().observed)));
             reporter.close();
             next_report += REPORT_INTERVAL;
         }
@@ -102,7 +102,7 @@ pub(super) fn find_member(cluster: &crate::spec::model::Cluster, given: &str) ->
     match (named, at_address.as_slice()) {
         (Some(member), _) | (None, &[member]) => Ok(member.name.clone()),
         _ => {
-            let names = crate::spec::listed(cluster.members.iter().map(|member| member.name.as_str()));
+            let names = crate::units::listed(cluster.members.iter().map(|member| member.name.as_str()));
             Err(Failure::Usage(format!(
                 "{given:?} does not name one member of cluster {}, which has {names}",
                 cluster.name

@@ -53,7 +53,7 @@ fn run(args: &ReportArgs, context: &Context) -> Result<Exit, Failure> {
     let recorded = find_run(&records, args.id.as_deref())?;
     let recorded = Recorded { run: Ok(recorded.run?), ..recorded };
     let id = recorded.id.clone();
-    let unusable = |error| Failure::of_problem(CommandRule::StateUsable, error);
+    let unusable = |error| Failure::ruled(CommandRule::StateUsable, error);
     let again = resume_command(context, &records, &id);
     let html = html(&records.state, recorded, Some(again)).map_err(unusable)?;
     if args.out.as_deref() == Some(Path::new("-")) {

@@ -12,7 +12,7 @@ use crate::cli::{approve, session};
 use crate::erased::Order as _;
 use crate::session::{CommandRule, is_here};
 use crate::state::{Holder, LockSeen, State};
-use crate::units::{Timestamp, fix, mention, quorate};
+use crate::units::{Problem, Timestamp, fix, mention, quorate};
 use crate::view::{unlock_json, unlock_text};
 
 /// Remove a stale lock left by another machine.
@@ -53,7 +53,7 @@ fn run(args: &UnlockArgs, context: &Context) -> Result<Exit, Failure> {
         let message =
             format!("{} clusters are locked, and -force would also stop the runs that are active", locks.len());
         let todo = vec![fix!("select one with -cluster=NAME; ", mention!("runs"), " shows the active runs")];
-        return Err(Failure::with_fixes(CommandRule::StateLock, message, todo));
+        return Err(Failure::ruled(CommandRule::StateLock, Problem::observed(message).fixes(todo)));
     }
     locks.iter().try_for_each(|(state, lock)| unlock(args, context, state, lock))?;
     Ok(Exit::Success)

@@ -15,7 +15,7 @@ use crate::erased::tasks::Runtime;
 use crate::session::CommandRule;
 use crate::session::fleet::{Fleet, max_parallelism};
 use crate::spec::model::Cluster;
-use crate::units::{ClusterName, fix};
+use crate::units::{ClusterName, Problem, fix};
 use crate::view::fleet::FleetProgress;
 use crate::view::{ProgressFormat, Terminal, TerminalKind};
 
@@ -42,10 +42,10 @@ impl<'a> Driver<'a> {
         let wanted = options.parallelism.map(usize::from);
         let allowed = max_parallelism(clusters);
         if let Some(wanted) = wanted.filter(|wanted| *wanted > allowed) {
-            return Err(Failure::with_fixes(
+            return Err(Failure::ruled(
                 CommandRule::MachineFit,
-                format!("-parallelism={wanted} needs more open files than this process may have"),
-                vec![fix!("raise the limit with `ulimit -n`, or use -parallelism={allowed}")],
+                Problem::observed(format!("-parallelism={wanted} needs more open files than this process may have"))
+                    .fixes(vec![fix!("raise the limit with `ulimit -n`, or use -parallelism={allowed}")]),
             ));
         }
         let runtime = runtime()?;

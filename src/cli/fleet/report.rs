@@ -49,11 +49,9 @@ impl Report {
         let (out, err) = match (&row.error, screen.format) {
             (None, _) => Default::default(),
             (Some(error), Format::Json) => (json_line(&cluster_error_json(&row.cluster, error)), String::new()),
-            (Some(trouble), Format::Human) => (
-                String::new(),
-                cluster_heading(&row.cluster, style)
-                    + &failure_text(&trouble.seen, &trouble.fixes(), &trouble.rule, style),
-            ),
+            (Some(trouble), Format::Human) => {
+                (String::new(), cluster_heading(&row.cluster, style) + &failure_text(&trouble, style))
+            }
         };
         Self { row, out, err }
     }

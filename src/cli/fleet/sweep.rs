@@ -66,7 +66,7 @@ pub(in crate::cli) fn sweep(
         });
         let drift = match checked.transpose()? {
             Ok(Some(drift)) => Ok(drift),
-            Ok(None) => Err(Trouble::timed_out()),
+            Ok(None) => Err(crate::drift::trouble::timed_out()),
             Err(failure) => {
                 Err(failure.with_options(&again::command(&context, &["plan"], &session.sensitive)).summarize())
             }
@@ -99,12 +99,10 @@ pub(in crate::cli) fn sweep_quietly(driver: &Driver<'_>, fleet: &Fleet, stop: &S
 
 /// Prints the problems of a service itself.
 pub(in crate::cli) fn show_troubles(problems: &[Trouble], screen: &Screen) {
-    for Trouble { rule, seen, todo, typed } in problems {
+    for problem in problems {
         match screen.format {
-            Format::Json => screen.out.write(&json_line(&error_json(seen, todo, Some(rule)))),
-            Format::Human => {
-                screen.err.write(&failure_text(seen, &typed.of(todo), rule, log_style(&screen.err_terminal)))
-            }
+            Format::Json => screen.out.write(&json_line(&error_json(problem))),
+            Format::Human => screen.err.write(&failure_text(problem, log_style(&screen.err_terminal))),
         }
     }
 }

@@ -63,7 +63,7 @@ fn require_same_waves(saved: &FleetPlan, fleet: &Fleet) -> Result<(), Failure> {
     if differences.is_empty() {
         return Ok(());
     }
-    Err(Failure::stale(differences, fix!(quorate!("plan", "-all", "-out=FILE"))))
+    Err(Failure::Stale { differences, replan: fix!(quorate!("plan", "-all", "-out=FILE")) })
 }
 
 fn unapproved_changes() -> Failure {

@@ -45,6 +45,6 @@ fn manifest_unchanged(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged 
             false => "find out what changed it",
         };
         Problem::new(declared, format!("the manifest has changed (sha256 {}{image})", now.short()))
-            .fix(fix!("{cause}; ", baseline::REVERT_OR_ACCEPT_HINT))
+            .fix(fix!("{cause}; ", baseline::REVERT_OR_ACCEPT_HINT()))
     }))
 }

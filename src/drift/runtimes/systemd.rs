@@ -76,6 +76,6 @@ fn unit_unchanged(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
         let declared = format!("{} as of {} (sha256 {})", unit.name, before.seen_at.whole_second(), then.short());
         let found = format!("the unit or one of its drop-ins has changed (sha256 {})", now.short());
         Problem::new(declared, found)
-            .fix(fix!(format!("check `systemctl cat {}` on its host; ", unit.name), baseline::REVERT_OR_ACCEPT_HINT))
+            .fix(fix!(format!("check `systemctl cat {}` on its host; ", unit.name), baseline::REVERT_OR_ACCEPT_HINT()))
     }))
 }

@@ -50,7 +50,7 @@ fn exposure_is_one_finding_only_if_the_spec_asks_for_it() {
     assert!(advised.drift().advised_exposure().is_some());
     let warned = advised.policy(|policy| policy.releases = ExposurePolicy::Warn);
     let finding = &warned.assert_findings(&[Check::ReleaseExposure])[0];
-    assert!(finding.found.contains("defrag-not-synced") && finding.todo.contains("3.6.18"), "{finding:?}");
+    assert!(finding.observed.contains("defrag-not-synced") && finding.joined_fix().contains("3.6.18"), "{finding:?}");
     assert!(warned.drift().advised_exposure().is_none());
 }
 
@@ -68,7 +68,7 @@ fn a_flaw_that_no_patch_fixes_is_named_but_is_no_drift() {
 fn a_release_that_the_facts_lack_is_advice() {
     let unknown = scenario(healthy("3.6.99")).policy(|policy| policy.releases = ExposurePolicy::Warn);
     unknown.assert_findings(&[]);
-    assert!(unknown.drift().advice[0].found.contains("3.6.99"));
+    assert!(unknown.drift().advice[0].observed.contains("3.6.99"));
     assert!(scenario(healthy("3.6.18")).drift().advice.is_empty());
 }
 

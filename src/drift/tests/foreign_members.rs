@@ -15,7 +15,7 @@ fn why(status: &Status, member: usize) -> &str {
 }
 
 fn checks(status: &Status) -> Vec<Check> {
-    status.wrong.iter().map(|finding| finding.check).collect()
+    status.wrong.iter().map(|finding| finding.rule).collect()
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn a_foreign_member_among_healthy_members() {
     let older = with_alarm.etcd("m1", |etcd| etcd.cluster_version = Some(version("3.4.0")));
     let found = scenario(older).assert_findings(&[Check::OneCluster]);
     assert_eq!(
-        found[0].found,
+        found[0].observed,
         "m1 belongs to cluster bad, m2 belongs to cluster c0ffee00, m3 belongs to cluster c0ffee00"
     );
 }
@@ -67,7 +67,7 @@ fn a_foreign_member_in_a_cluster_that_has_lost_quorum() {
         assert!(why(&status, foreign).starts_with("its data belongs to another cluster"), "{status:?}");
         assert_eq!(status.members[last].unwell, None, "it may have the good data");
         let found = scenario(situation).assert_findings(&[Check::OneCluster, Check::OneLeader, Check::MemberRunning]);
-        let found_by = |check| found.iter().find(|finding| finding.check == check).unwrap().found.as_str();
+        let found_by = |check| found.iter().find(|finding| finding.rule == check).unwrap().observed.as_str();
         assert!(found_by(Check::OneLeader).ends_with("is down; 1 of 3 voters respond, which is not a quorum"));
     }
 }
@@ -126,8 +126,8 @@ fn learners_do_not_count_toward_quorum() {
         Check::NoLearner,
         Check::MemberRunning,
     ]);
-    let leader = found.iter().find(|finding| finding.check == Check::OneLeader).unwrap();
-    assert!(leader.found.ends_with("; 1 of 2 voters respond, which is not a quorum"), "{leader:?}");
+    let leader = found.iter().find(|finding| finding.rule == Check::OneLeader).unwrap();
+    assert!(leader.observed.ends_with("; 1 of 2 voters respond, which is not a quorum"), "{leader:?}");
 }
 
 /// Quorum depends on which members can reach each other, not on which ones quorate can reach.
@@ -180,8 +180,8 @@ fn separate_single_member_clusters_are_not_a_healthy_cluster() {
         })
     });
     let drift = scenario(apart.clone()).drift();
-    let found = drift.findings.iter().find(|finding| finding.check == Check::OneCluster).unwrap();
-    assert!(found.found.starts_with("m1, m2 and m3 do not form one cluster"), "{found:?}");
+    let found = drift.findings.iter().find(|finding| finding.rule == Check::OneCluster).unwrap();
+    assert!(found.observed.starts_with("m1, m2 and m3 do not form one cluster"), "{found:?}");
     let status = status_of(&apart);
     assert!(!status.is_healthy() && status.quorum.is_none() && status.leader.is_none());
     // Two names for the same host refer to one process.

@@ -47,7 +47,7 @@ fn every_refusal_of_a_restart_is_a_finding() {
         assert_eq!(refusals.iter().any(|refusal| refusal.rule == rule), !is_repaired, "{rule}: {refusals:#?}");
 
         let findings = scenario(situation).drift().findings;
-        let matching = findings.iter().filter(|finding| finding.check.name() == rule || finding.subject == rule);
+        let matching = findings.iter().filter(|finding| finding.rule.name() == rule || finding.subject == rule);
         let members: Vec<_> = matching.map(|finding| finding.member.clone()).collect();
         assert_eq!(members, [Some(name("m1"))], "{rule}: {findings:#?}");
     }
@@ -76,7 +76,7 @@ fn a_hint_to_apply_names_the_blocking_finding() {
     let forced = healthy("3.5.37").option("m1", "force-new-cluster", "true");
     let observed = DriftScenario { situation: forced, ..scenario(healthy("3.5.37")) };
     let findings = observed.assert_findings(&[Check::NoForcedCluster, Check::OptionsUnchanged]);
-    assert!(findings[1].todo.starts_with("Resolve no-forced-cluster first"), "{findings:?}");
+    assert!(findings[1].joined_fix().to_string().starts_with("Resolve no-forced-cluster first"), "{findings:?}");
 }
 
 #[test]

@@ -54,7 +54,7 @@ fn only_the_gap_is_ignored_and_not_the_finding() {
         })
     };
     assert!(ignoring(healthy("3.5.37").etcd("m1", |etcd| etcd.metrics = None)).drift().is_clear());
-    assert_eq!(ignoring(healthy("3.5.37").alarm("NOSPACE", 1)).drift().findings[0].check, Check::NoAlarm);
+    assert_eq!(ignoring(healthy("3.5.37").alarm("NOSPACE", 1)).drift().findings[0].rule, Check::NoAlarm);
 }
 
 #[test]

@@ -28,7 +28,7 @@ use crate::execute::interfaces::event::Event;
 use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
 use crate::plan::model::{Gate, Plan, Step, StepId};
 use crate::spec::hooks::HookPoint;
-use crate::units::{Span, quorate};
+use crate::units::{Problem, Span, fix, quorate};
 
 /// The interval between checks for a client stall while an effect runs.
 const STALL_POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -464,13 +464,13 @@ impl<'a> Driver<'a> {
         if self.performer.timed_member().is_some() {
             self.performer.announce_timer();
         } else if let Some(member) = self.engine.stopped_member() {
-            (self.events)(Event::Notice {
-                text: format!(
-                    "{member} was stopped and has not been restarted; once the journal is writable, run {} to \
-                     start it",
-                    quorate!("apply")
-                ),
-            });
+            (self.events)(Event::notice(
+                Problem::observed(format!("{member} was stopped and has not been restarted")).fix(fix!(
+                    "Once the journal is writable, run ",
+                    quorate!("apply"),
+                    " to start it"
+                )),
+            ));
         }
     }
 

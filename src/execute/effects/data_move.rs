@@ -79,7 +79,7 @@ pub(super) async fn discard_unused(performer: &Performer<'_>) {
             && performer.world.observer.check_locks().await.is_ok()
             && let Err(error) = moving.end(MoveSide::Source).await
         {
-            performer.notice(format!("cannot remove the copy in {}: {}", planned.record.to, error.with_inline_hints()));
+            performer.notice(error.problem().context(format!("cannot remove the copy in {}", planned.record.to)));
         }
     }
 }

@@ -19,7 +19,7 @@ use crate::plan::rules::PlanRule;
 use crate::runtime::{
     Aside, DataPaths, Digest, MemberNow, Room, START_WATCH, StagedCopy, StopOutcome, Swap, SwapState,
 };
-use crate::units::{Bytes, Fix, Hinted, MemberName, Span};
+use crate::units::{Bytes, Fix, Hinted, MemberName, Problem, Span};
 
 /// Stages copies of the rollback points on all hosts in parallel, while the members are running.
 pub async fn stage_all_data(
@@ -121,9 +121,11 @@ pub async fn stop_all(
             Ok(StopOutcome::Stopped { .. }) => stopped.push(name),
             Ok(StopOutcome::AlreadyStopped { .. }) => {}
             Ok(StopOutcome::StillAlive { pid, waited, suspended }) => {
-                errors.push(ExecuteError::WouldNotStop { member: name.clone(), pid, waited, suspended }.to_string());
+                errors.push(
+                    ExecuteError::WouldNotStop { member: name.clone(), pid, waited, suspended }.to_string().into(),
+                );
             }
-            Err(error) => errors.push(format!("{name}: {error}", error = error.with_inline_hints())),
+            Err(error) => errors.push(error.problem().context(name)),
         }
     }
     if errors.is_empty() {
@@ -131,7 +133,8 @@ pub async fn stop_all(
         return Ok(done(Detail::AllStopped { took_ms }));
     }
     errors.extend(restart_stopped(performer, &stopped).await);
-    Ok(EffectResult::failure(errors.join("; "), Vec::new(), Vec::new(), None))
+    let Problem { observed, fixes, .. } = Problem::merge(&errors);
+    Ok(EffectResult::failure(observed, Vec::new(), fixes, None))
 }
 
 async fn running(performer: &Performer<'_>, members: &[MemberName]) -> Result<usize, ExecuteError> {
@@ -209,15 +212,15 @@ async fn keep_dropping_clients(performer: &Performer<'_>, name: &MemberName, pid
 }
 
 /// Restarts the stopped members, and returns one sentence about each.
-async fn restart_stopped(performer: &Performer<'_>, stopped: &[&MemberName]) -> Vec<String> {
+async fn restart_stopped(performer: &Performer<'_>, stopped: &[&MemberName]) -> Vec<Problem> {
     let each = stopped.iter().map(async |name| {
         let started = match performer.world.member(name) {
             Ok(member) => member.runtime.start(START_WATCH).await.map_err(ExecuteError::from),
             Err(error) => Err(error),
         };
         match started {
-            Ok(_) => format!("{name} was restarted"),
-            Err(error) => format!("{name} could not be restarted: {error}", error = error.with_inline_hints()),
+            Ok(_) => Problem::observed(format!("{name} was restarted")),
+            Err(error) => error.problem().context(format!("{name} could not be restarted")),
         }
     });
     join_all(each).await

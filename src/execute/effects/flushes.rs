@@ -67,18 +67,18 @@ impl Performer<'_> {
         self.flushes.running.push(self.world.clock.spawn(Box::pin(async move {
             let one_at_a_time = busy_disk.lock().await;
             if let Err(error) = flush.await {
-                return Some(format!(
-                    "the rollback point of {name} may not have been flushed to disk: {error}",
-                    error = error.with_inline_hints()
-                ));
+                return Some(
+                    error.problem().context(format!("the rollback point of {name} may not have been flushed to disk")),
+                );
             }
             // The next member need not wait for a point that is hashed from the page cache.
             let _one_at_a_time = is_read_from_disk.then_some(one_at_a_time);
             let error = seal.await.err()?;
-            Some(format!(
-                "the rollback point of {name} has no digest, so corruption would go undetected: {error}",
-                error = error.with_inline_hints()
-            ))
+            Some(
+                error
+                    .problem()
+                    .context(format!("the rollback point of {name} has no digest, so corruption would go undetected")),
+            )
         })));
     }
 

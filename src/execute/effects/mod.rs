@@ -50,7 +50,7 @@ use crate::execute::interfaces::event::Event;
 use crate::journal::{Detail, Effect, EffectResult};
 use crate::plan::model::{HandOver, MemberAction, Operation, Plan, Step, StepId, Work};
 use crate::runtime::{PreflightOutcome, PreparedSwap};
-use crate::units::{Bytes, Hinted, MemberName, Timestamp, Version, one_line};
+use crate::units::{Bytes, Hinted, MemberName, Problem, Timestamp, Version, one_line};
 
 /// Performs effects. It keeps state between them only to speed up later ones, so a resumed run does not need it.
 pub struct Performer<'a> {
@@ -127,12 +127,13 @@ impl<'a> Performer<'a> {
             let Ok(member) = self.world.member(&name) else { continue };
             if let Err(error) = member.runtime.installer().discard_swap(&member.site.binary).await {
                 let binary = &member.site.binary;
-                let error = error.with_inline_hints();
-                self.notice(format!("cannot remove the new binary that was staged next to {binary}: {error}"));
+                self.notice(
+                    error.problem().context(format!("cannot remove the new binary that was staged next to {binary}")),
+                );
             }
             for edit in settings::changes(self.plan, &name).flat_map(|change| &change.files) {
                 if let Err(error) = member.host.discard_settings(edit).await {
-                    self.notice(format!("cannot remove the staged {}: {}", edit.path, error.with_inline_hints()));
+                    self.notice(error.problem().context(format!("cannot remove the staged {}", edit.path)));
                 }
             }
         }
@@ -270,8 +271,9 @@ impl<'a> Performer<'a> {
         self.world.clock.wall().into()
     }
 
-    pub(super) fn notice(&self, text: String) {
-        (self.events)(Event::Notice { text: one_line(&text) });
+    pub(super) fn notice(&self, notice: impl Into<Problem>) {
+        let notice = notice.into();
+        (self.events)(Event::notice(Problem { observed: one_line(&notice.observed), ..notice }));
     }
 
     fn warn_of_relabeling(&self, member: &MemberName, path: &str) {

@@ -25,7 +25,11 @@ pub(super) async fn arm_for_turn(performer: &Performer<'_>, action: &MemberActio
     };
     let on_disk = member.facts.and_then(|facts| facts.binary.sha256);
     if action.from != action.to && on_disk.is_some_and(|digest| !binaries.contains(&digest)) {
-        warn_of_no_timer(performer, action, "its binary was replaced already, and does not fit its present options");
+        warn_of_no_timer(
+            performer,
+            action,
+            "its binary was replaced already, and does not fit its present options".into(),
+        );
         return Ok(());
     }
     arm(performer, action, binaries).await
@@ -73,16 +77,17 @@ async fn arm(performer: &Performer<'_>, action: &MemberAction, binaries: Vec<Sha
     match performer.world.member(&action.member)?.runtime.arm_timer(&request).await {
         // A full disk or a quota must not keep a member from its repair.
         Err(error @ (RuntimeError::Refused { .. } | RuntimeError::Host(HostError::Kubernetes { .. }))) => {
-            warn_of_no_timer(performer, action, &error.with_inline_hints());
+            warn_of_no_timer(performer, action, error.problem());
             Ok(())
         }
         armed => Ok(armed?),
     }
 }
 
-fn warn_of_no_timer(performer: &Performer<'_>, action: &MemberAction, why: &str) {
+fn warn_of_no_timer(performer: &Performer<'_>, action: &MemberAction, why: crate::units::Problem) {
     let member = &action.member;
-    performer.notice(format!("{member} has no restart timer, so it stays down if this run is interrupted now: {why}"));
+    performer
+        .notice(why.context(format!("{member} has no restart timer, so it stays down if this run is interrupted now")));
 }
 
 /// What a step can do after its controller was out of touch.

@@ -31,11 +31,10 @@ pub async fn roll_back(performer: &mut Performer<'_>, action: &MemberAction, obs
         // is serving, so a failure to restore the file is reported but does not fail the rollback.
         match restore_binary(performer, action, observer).await {
             Ok(()) | Err(ExecuteError::OldBinaryGone { .. }) => {}
-            Err(error) => performer.notice(format!(
-                "{} runs its old binary, but the binary on disk for its next start could not be restored: {error}",
-                action.member,
-                error = error.with_inline_hints()
-            )),
+            Err(error) => performer.notice(error.problem().context(format!(
+                "{} runs its old binary, but the binary on disk for its next start could not be restored",
+                action.member
+            ))),
         }
         start_dependent_units(performer, &action.member).await;
         return Ok(skipped("it already runs its old binary"));
@@ -76,10 +75,7 @@ pub async fn roll_back(performer: &mut Performer<'_>, action: &MemberAction, obs
 async fn start_dependent_units(performer: &Performer<'_>, name: &MemberName) {
     let Ok(member) = performer.world.member(name) else { return };
     if let Err(error) = member.runtime.start_dependents().await {
-        performer.notice(format!(
-            "services that were stopped with {name} may still be down: {error}",
-            error = error.with_inline_hints()
-        ));
+        performer.notice(error.problem().context(format!("services that were stopped with {name} may still be down")));
     }
 }
 

@@ -86,9 +86,11 @@ pub(super) async fn copy_pending(
             break;
         }
         let copy = copy_ahead(performer, step, name).await.unwrap_or_else(|error| {
-            let error = error.with_inline_hints();
-            performer
-                .notice(format!("the data of {name} will be copied while it is stopped, because this failed: {error}"));
+            performer.notice(
+                error
+                    .problem()
+                    .context(format!("the data of {name} will be copied while it is stopped, because this failed")),
+            );
             CopyAhead::Skipped
         });
         copied.push((name.clone(), copy));
@@ -151,8 +153,7 @@ pub(in crate::execute) async fn discard_unused(performer: &mut Performer<'_>) {
     for name in std::mem::take(&mut performer.copied_ahead).into_keys() {
         let Ok(member) = performer.world.member(&name) else { continue };
         if let Err(error) = member.host.discard_copy_ahead(member.site).await {
-            performer
-                .notice(format!("cannot remove the unused copy of the data of {name}: {}", error.with_inline_hints()));
+            performer.notice(error.problem().context(format!("cannot remove the unused copy of the data of {name}")));
         }
     }
 }

@@ -16,8 +16,7 @@ use crate::journal::EffectResult;
 use crate::knowledge::Feature;
 use crate::plan::model::{Action, MembershipChange, Plan, RaftSnapshots, Step, StepId, V2KeysInSnapshot, Work};
 use crate::plan::preconditions::preparation::raft_snapshots::{SNAPSHOT_COUNT, effective_count, timeout};
-use crate::spec::listed;
-use crate::units::{Hinted, MemberName, Version, quorate};
+use crate::units::{Hinted, MemberName, Problem, Version, fix, listed, quorate};
 
 /// Whether a log was cleared.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -55,7 +54,7 @@ pub(in crate::execute) async fn clear_after_run(performer: &Performer<'_>, obser
     if let Err(NotCleared(reason)) =
         clear_logs(performer.world, performer.events, last.id, &observation, |_| true).await
     {
-        performer.notice(format!("{reason}. {} clears it", quorate!("restart")));
+        performer.notice(Problem::observed(reason).fix(fix!(quorate!("restart"), " clears it")));
     }
 }
 

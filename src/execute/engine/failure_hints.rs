@@ -1,16 +1,16 @@
 //! The hints that accompany a failure when a run ends early.
 
-use super::{Engine, Failure, can_roll_back};
+use super::{Engine, can_roll_back};
 use crate::execute::engine::manual_recovery;
 use crate::journal::Ending;
 use crate::plan::model::{Action, Gate, Kind, ReplacementKind, Step, StepId, Work};
 use crate::plan::preconditions::data_swap::why_not_undoable;
-use crate::units::{Fix, Invocation, MemberName, Span, fix, mention, quorate};
+use crate::units::{Fix, Invocation, MemberName, Problem, Span, fix, mention, quorate};
 
 impl Engine<'_> {
     /// Describes a stall that exceeded the limit. The stall may still be ongoing, so its final length is only in the
     /// report.
-    pub(super) fn stall_too_long(&self, bound_ms: u64) -> Failure {
+    pub(super) fn stall_too_long(&self, bound_ms: u64) -> Problem {
         let max_stall = Span::from_millis(bound_ms);
         let reason = format!(
             "no member responded for more than {max_stall}, the longest stall that the spec allows (rollout.slo.max_stall)"
@@ -33,7 +33,7 @@ impl Engine<'_> {
                 fix!("to roll back instead, run ", quorate!("rollback"), " to see the options")
             });
         }
-        Failure { reason, todo }
+        Problem::observed(reason).fixes(todo)
     }
 
     /// Describes the state of a downgrade that ends partway. The downgrade stays enabled in etcd.

@@ -1,11 +1,11 @@
 //! The engine's decisions about hooks and reboots, which surround a member's change without being part of it.
 
-use super::{Engine, Failure, Phase, effects};
+use super::{Engine, Phase, effects};
 use crate::execute::interfaces::environment::TurnMoment;
 use crate::journal::{Effect, EffectResult, Ending};
 use crate::plan::model::{Action, CertificateChange, Operation, Step, StepId};
 use crate::spec::hooks::HookPoint;
-use crate::units::fix;
+use crate::units::{Problem, fix};
 
 impl Engine<'_> {
     /// Returns whether the next effect is the first of a running member's turn.
@@ -54,7 +54,7 @@ impl Engine<'_> {
         id: StepId,
         index: usize,
         result: &EffectResult,
-        failure: &Failure,
+        failure: &Problem,
     ) -> Option<Phase> {
         let Effect::Operate { operation, .. } = effects(self.plan.step(id)?).into_iter().nth(index)? else {
             return None;
@@ -70,7 +70,7 @@ impl Engine<'_> {
         if is_member_stopped && result.failure_cause() != Some(crate::journal::FailureCause::CannotStart) {
             return Some(Phase::RollingBack { step: id, failure });
         }
-        failure.todo.push(self.rerun_hint());
+        failure.fixes.push(self.rerun_hint());
         Some(self.ended(id, failure, None))
     }
 }

@@ -12,7 +12,7 @@ use crate::knowledge::RestoreMeans;
 use crate::plan::model::{Action, Gate, HookCall, MemberAction, MembershipChange, Operation, Plan, Step, StepId};
 use crate::spec::hooks::HookPoint;
 use crate::spec::model::OnFailure;
-use crate::units::{Fix, MemberName, Minor, fix};
+use crate::units::{MemberName, Minor, Problem, fix};
 
 /// What the driver must do next.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,20 +44,13 @@ enum Phase {
     },
     RollingBack {
         step: StepId,
-        failure: Failure,
+        failure: Problem,
     },
     GatesUndo {
         step: StepId,
-        failure: Failure,
+        failure: Problem,
     },
     Ended(Ending),
-}
-
-/// Why a step failed, and any known hints.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Failure {
-    reason: String,
-    todo: Vec<Fix>,
 }
 
 /// The details of a gate failure, apart from its reasons.
@@ -80,7 +73,7 @@ pub struct Engine<'p> {
     leader: Option<MemberName>,
     stop_requested: Option<String>,
     lock_lost: Option<String>,
-    stalled: Option<(Option<StepId>, Failure)>,
+    stalled: Option<(Option<StepId>, Problem)>,
     phase: Phase,
 }
 
@@ -210,7 +203,7 @@ impl<'p> Engine<'p> {
                 vec![fix!("run ", self.command(), " again to reacquire the locks and finish from the current state")];
             return Some(Ending::failure(step, reason.clone(), None, todo));
         }
-        if let Some((step, Failure { reason, todo })) = self.stalled.clone() {
+        if let Some((step, Problem { observed: reason, fixes: todo, .. })) = self.stalled.clone() {
             return Some(Ending::failure(step, reason, None, todo));
         }
         let signal = self.stop_requested.clone()?;
@@ -353,16 +346,14 @@ impl<'p> Engine<'p> {
             && self.plan.step(id).is_some_and(|step| stop_is_safe(step, *next))
         {
             let todo = [result.fixes(), vec![self.rerun_hint()]].concat();
-            self.phase = self.ended(id, Failure { reason: reason.clone(), todo }, None);
+            self.phase = self.ended(id, Problem::observed(reason.clone()).fixes(todo), None);
             return;
         }
         let failed = match result {
             EffectResult::Failed { reason, .. } | EffectResult::Refused { reason, .. } => {
-                Some(Failure { reason: reason.clone(), todo: result.fixes() })
+                Some(Problem::observed(reason.clone()).fixes(result.fixes()))
             }
-            EffectResult::LeftOff => {
-                Some(Failure { reason: "it was interrupted partway".to_owned(), todo: Vec::new() })
-            }
+            EffectResult::LeftOff => Some(Problem::observed("it was interrupted partway".to_owned())),
             EffectResult::Done { .. } | EffectResult::Skipped { .. } | EffectResult::AlreadyDone { .. } => None,
         };
         self.phase = match (&self.phase, failed) {
@@ -375,12 +366,12 @@ impl<'p> Engine<'p> {
             }
             (Phase::RollingBack { step, failure }, Some(rollback_failure)) if *step == id => {
                 let reason =
-                    format!("{}; rolling back the member also failed: {}", failure.reason, rollback_failure.reason);
+                    format!("{}; rolling back the member also failed: {}", failure.observed, rollback_failure.observed);
                 // If another party changed the files, it is up to the user what happens to them.
                 let is_refused = matches!(result, EffectResult::Refused { .. });
                 let rest = if is_refused { vec![self.rerun_hint()] } else { self.manual_recovery_hints(id) };
-                let todo = [failure.todo.clone(), rollback_failure.todo, rest].concat();
-                self.ended(id, Failure { reason, todo }, None)
+                let todo = [failure.fixes.clone(), rollback_failure.fixes, rest].concat();
+                self.ended(id, Problem::observed(reason).fixes(todo), None)
             }
             (phase, _) => phase.clone(),
         };
@@ -391,7 +382,7 @@ impl<'p> Engine<'p> {
         if more { Phase::Effects { step: id, next } } else { Phase::GatesAfter { step: id } }
     }
 
-    fn effect_failed(&self, id: StepId, index: usize, mut failure: Failure) -> Phase {
+    fn effect_failed(&self, id: StepId, index: usize, mut failure: Problem) -> Phase {
         let action = self.plan.step(id).and_then(|step| match &step.action {
             Action::Member(action) => Some(action),
             _ => None,
@@ -417,8 +408,8 @@ impl<'p> Engine<'p> {
         };
         match action {
             Some(action) if was_down(action) => {
-                failure.todo.push(fix!("fix the cause of this error"));
-                failure.todo.push(self.rerun_hint());
+                failure.fixes.push(fix!("fix the cause of this error"));
+                failure.fixes.push(self.rerun_hint());
             }
             // Without a swap, the old binary is still in place, so the member is restarted whatever the failure policy.
             Some(action)
@@ -428,14 +419,14 @@ impl<'p> Engine<'p> {
             {
                 return Phase::RollingBack { step: id, failure };
             }
-            Some(action) if stopped(action) => failure.todo.extend(self.manual_recovery_hints(id)),
-            _ if self.cluster_is_down() => failure.todo = [self.hints_while_down(), failure.todo].concat(),
+            Some(action) if stopped(action) => failure.fixes.extend(self.manual_recovery_hints(id)),
+            _ if self.cluster_is_down() => failure.fixes = [self.hints_while_down(), failure.fixes].concat(),
             // No member was stopped.
             _ => {
-                if failure.todo.is_empty() {
-                    failure.todo.push(fix!("fix the cause of this error"));
+                if failure.fixes.is_empty() {
+                    failure.fixes.push(fix!("fix the cause of this error"));
                 }
-                failure.todo.push(self.rerun_hint());
+                failure.fixes.push(self.rerun_hint());
             }
         }
         self.ended(id, failure, None)
@@ -453,8 +444,8 @@ impl<'p> Engine<'p> {
             }
             Phase::GatesUndo { step, failure } if *step == id => {
                 let mut failure = failure.clone();
-                failure.todo.push(fix!("find the cause in the error and the log lines, and fix it"));
-                failure.todo.push(self.rerun_hint());
+                failure.fixes.push(fix!("find the cause in the error and the log lines, and fix it"));
+                failure.fixes.push(self.rerun_hint());
                 self.ended(id, failure, self.member_of(id))
             }
             phase => phase.clone(),
@@ -473,20 +464,22 @@ impl<'p> Engine<'p> {
         }
         self.phase = match (&self.phase, stage) {
             (Phase::GatesAfter { .. }, GateStage::After) if self.should_roll_back(id, details) => {
-                Phase::RollingBack { step: id, failure: Failure { reason, todo: Vec::new() } }
+                Phase::RollingBack { step: id, failure: Problem::observed(reason) }
             }
             (Phase::GatesUndo { failure, .. }, GateStage::Undo) => {
-                let reason = format!("{}; {reason}", failure.reason);
-                let todo = [failure.todo.clone(), self.manual_recovery_hints(id)].concat();
-                self.ended(id, Failure { reason, todo }, None)
+                let reason = format!("{}; {reason}", failure.observed);
+                let todo = [failure.fixes.clone(), self.manual_recovery_hints(id)].concat();
+                self.ended(id, Problem::observed(reason).fixes(todo), None)
             }
             (Phase::GatesAfter { .. }, _)
                 if self.member_of(id).is_some_and(|member| details.unhealthy.contains(&member)) =>
             {
-                self.ended(id, Failure { reason, todo: self.manual_recovery_hints(id) }, None)
+                self.ended(id, Problem::observed(reason).fixes(self.manual_recovery_hints(id)), None)
             }
-            _ if self.cluster_is_down() => self.ended(id, Failure { reason, todo: self.hints_while_down() }, None),
-            _ => self.ended(id, Failure { reason, todo: self.hints_for_culprits(details.culprits) }, None),
+            _ if self.cluster_is_down() => {
+                self.ended(id, Problem::observed(reason).fixes(self.hints_while_down()), None)
+            }
+            _ => self.ended(id, Problem::observed(reason).fixes(self.hints_for_culprits(details.culprits)), None),
         };
     }
 
@@ -513,8 +506,8 @@ impl<'p> Engine<'p> {
         })
     }
 
-    fn ended(&self, id: StepId, failure: Failure, rolled_back: Option<MemberName>) -> Phase {
-        let Failure { reason, mut todo } = failure;
+    fn ended(&self, id: StepId, failure: Problem, rolled_back: Option<MemberName>) -> Phase {
+        let Problem { observed: reason, fixes: mut todo, .. } = failure;
         todo.extend(self.downgrade_hint(id));
         Phase::Ended(Ending::failure(Some(id), reason, rolled_back, todo))
     }

@@ -243,7 +243,7 @@ pub(crate) struct StoredBackup {
     /// For the journal.
     pub detail: Detail,
     /// Why older backups could not be removed.
-    pub prune_problem: Option<String>,
+    pub prune_problem: Option<crate::units::Problem>,
     /// What it lacks of the members' files.
     pub gaps: Vec<crate::units::Problem>,
 }

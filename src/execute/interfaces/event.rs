@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::clock::millis;
 use crate::journal::Line;
 use crate::plan::model::StepId;
-use crate::units::{Bytes, MemberName};
+use crate::units::{Bytes, Fix, MemberName, Problem};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -47,10 +47,14 @@ pub enum Event {
     /// journal's `availability` entries instead.
     Strip { members: Vec<MemberStrip> },
     /// An informational message that does not affect the run.
-    Notice { text: String },
+    Notice { text: Fix },
 }
 
 impl Event {
+    pub(crate) fn notice(notice: impl Into<Problem>) -> Self {
+        Self::Notice { text: notice.into().paragraph() }
+    }
+
     /// Returns a progress event for a transfer, which fails after `stall` without progress.
     pub(crate) fn transfer(
         step: StepId,

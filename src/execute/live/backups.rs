@@ -80,7 +80,7 @@ impl Backups for World {
             _plain: plain,
             detail,
             gaps,
-            prune_problem: pruned.err().map(|problem| problem.with_inline_hints()),
+            prune_problem: pruned.err().map(|problem| problem.problem()),
         })
     }
 

@@ -87,7 +87,7 @@ pub async fn execute(
         let file = file.display();
         let text =
             format!("the end of the journal is only in {file}, until the next run from here uploads it: {problem}");
-        events(Event::Notice { text });
+        events(Event::notice(text));
     }
     ending
 }

@@ -23,7 +23,7 @@ use crate::knowledge::{ClientApi, Knowledge};
 use crate::observe::served_as;
 use crate::plan::model::{Action, Gate, Plan, StepId};
 use crate::spec::model::{Availability, Probe};
-use crate::units::{Hinted, MemberName};
+use crate::units::{Hinted, MemberName, Problem};
 
 /// The key that is read, or written if the spec asks for that. It need not exist.
 pub const KEY: &str = "quorate-availability";
@@ -74,7 +74,7 @@ struct Shared {
     record: Mutex<Record>,
     started: Instant,
     /// etcd's error, once it has denied permission. All probing then stops.
-    denied: watch::Sender<Option<String>>,
+    denied: watch::Sender<Option<Problem>>,
     knowledge: Knowledge,
 }
 
@@ -201,12 +201,10 @@ impl Watcher {
         watched.tasks.shutdown().await;
         let left = timeout(CLEANUP_TIMEOUT, watched.clean_up()).await.unwrap_or(Cleanup::KeyLeft);
         if left == Cleanup::KeyLeft {
-            events(Event::Notice {
-                text: format!(
-                    "cannot remove the key {KEY}, which was written to probe availability; remove it with `etcdctl \
+            events(Event::notice(format!(
+                "cannot remove the key {KEY}, which was written to probe availability; remove it with `etcdctl \
                      del {KEY}` (v2 API: `etcdctl rm /{KEY}`)"
-                ),
-            });
+            )));
         }
         let mut record = watched.shared.record();
         let open = record.open_steps();
@@ -262,7 +260,7 @@ impl Reporter {
                 Ok(error) => {
                     let error = error.ok().and_then(|error| error.clone()).unwrap_or_default();
                     events(Event::Strip { members: Vec::new() });
-                    events(Event::Notice { text: probe_stopped_notice(&error) });
+                    events(Event::notice(probe_stopped_notice(error)));
                     return std::future::pending().await;
                 }
                 Err(_) => {
@@ -274,11 +272,9 @@ impl Reporter {
     }
 }
 
-fn probe_stopped_notice(error: &str) -> String {
-    format!(
-        "availability is no longer monitored, and max_stall is not enforced: {error}; the run continues (set `rollout \
-         {{ availability = \"off\" }}` to disable the probe)"
-    )
+fn probe_stopped_notice(mut problem: Problem) -> Problem {
+    problem.fixes.push(r#"the run continues; to disable the probe, set `rollout { availability = "off" }`"#.into());
+    problem.context("availability is no longer monitored, and max_stall is not enforced")
 }
 
 fn echo_source(world: &World, member: &MemberWorld) -> EchoSource {
@@ -345,7 +341,7 @@ impl MemberProbe {
                     denials += 1;
                     if denials >= MAX_DENIALS {
                         self.shared.denied.send_if_modified(|denied| {
-                            denied.is_none().then(|| *denied = Some(error.with_inline_hints())).is_some()
+                            denied.is_none().then(|| *denied = Some(error.problem())).is_some()
                         });
                     }
                 }

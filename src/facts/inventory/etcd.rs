@@ -53,7 +53,7 @@ pub struct EtcdFacts {
     /// The first request that the member denied, with a hint. The member responds to other requests.
     pub denied: Option<String>,
     /// What to do about `denied`.
-    pub denied_hints: Vec<String>,
+    pub denied_hints: Vec<crate::units::Fix>,
     pub metrics: Option<Arc<Metrics>>,
 }
 

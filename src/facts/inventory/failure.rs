@@ -1,5 +1,6 @@
 //! Why a host or a member could not be observed, in a form that decisions can use.
 
+use super::Observed;
 use crate::etcd::EtcdError;
 use crate::units::{Fix, Hinted, Problem};
 
@@ -8,7 +9,7 @@ use crate::units::{Fix, Hinted, Problem};
 pub struct Failure {
     pub kind: FailureKind,
     /// What the underlying error suggests.
-    pub hints: Vec<String>,
+    pub hints: Vec<Fix>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -45,47 +46,48 @@ impl FailureKind {
     }
 }
 
-/// A [`Failure`] with its message.
-#[derive(Debug, Clone)]
-pub(crate) struct Unobserved {
-    pub why: String,
-    pub failure: Failure,
-}
+/// Why a host or a member was not observed. Its kind takes the place of a rule.
+pub(crate) type Unobserved = Problem<FailureKind>;
 
 impl Unobserved {
     pub fn no_answer(why: String) -> Self {
-        Self { why, failure: Failure::default() }
+        Problem::observed(why).into()
     }
 
-    pub fn host_denied(Problem { observed: seen, fixes: advice, .. }: Problem) -> Self {
-        Self { why: seen, failure: Failure { kind: FailureKind::HostDenied, hints: Fix::texts(&advice) } }
-    }
-
-    pub fn problem(&self) -> Problem {
-        Problem::observed(self.why.clone()).fixes(self.failure.hints.clone())
+    pub fn host_denied(problem: Problem) -> Self {
+        problem.under(FailureKind::HostDenied)
     }
 
     pub fn not_asked(kind: FailureKind, why: &str) -> Self {
-        Self { why: format!("etcd was not queried: {why}"), failure: Failure { kind, hints: Vec::new() } }
+        Problem::observed(why).context(NOT_QUERIED).under(kind)
+    }
+
+    /// Returns it in the two parts that a [`MemberView`](super::MemberView) has.
+    pub fn split<T>(self) -> (Observed<T>, Failure) {
+        (Observed::Unknown { why: self.observed }, Failure { kind: self.rule, hints: self.fixes })
     }
 }
 
+const NOT_QUERIED: &str = "etcd was not queried";
+
 impl From<Problem> for Unobserved {
-    fn from(Problem { observed: seen, fixes: advice, .. }: Problem) -> Self {
-        Self { why: seen, failure: Failure { kind: FailureKind::NoAnswer, hints: Fix::texts(&advice) } }
+    fn from(problem: Problem) -> Self {
+        problem.under(FailureKind::NoAnswer)
     }
 }
 
 impl From<EtcdError> for Unobserved {
     fn from(cause: EtcdError) -> Self {
-        let Problem { observed: error, fixes: hints, .. } = cause.problem();
-        let (why, kind) = match cause {
-            EtcdError::Denied { .. } => (format!("access denied: {error}"), FailureKind::Denied { error }),
-            EtcdError::Tls { .. } => (error, FailureKind::Tls),
-            EtcdError::Tunnel { .. } => (format!("etcd was not queried: {error}"), FailureKind::Tunnel),
-            _ => (error, FailureKind::NoAnswer),
-        };
-        Self { why, failure: Failure { kind, hints: Fix::texts(&hints) } }
+        let problem = cause.problem();
+        match cause {
+            EtcdError::Denied { .. } => {
+                let kind = FailureKind::Denied { error: problem.observed.clone() };
+                problem.context("access denied").under(kind)
+            }
+            EtcdError::Tls { .. } => problem.under(FailureKind::Tls),
+            EtcdError::Tunnel { .. } => problem.context(NOT_QUERIED).under(FailureKind::Tunnel),
+            _ => problem.into(),
+        }
     }
 }
 
@@ -97,7 +99,10 @@ mod tests {
     fn the_kind_follows_the_error_and_not_its_text() {
         let tls = EtcdError::Tls { endpoint: "m1".into(), problem: "expired".into(), fix: "renew it".into() };
         let quoting = EtcdError::Dial { endpoint: "m1".into(), reason: tls.to_string() };
-        assert_eq!(Unobserved::from(quoting).failure.kind, FailureKind::NoAnswer);
-        assert_eq!(Unobserved::from(tls).failure, Failure { kind: FailureKind::Tls, hints: vec!["renew it".into()] });
+        assert_eq!(Unobserved::from(quoting).rule, FailureKind::NoAnswer);
+        assert_eq!(
+            Unobserved::from(tls).split::<()>().1,
+            Failure { kind: FailureKind::Tls, hints: vec!["renew it".into()] }
+        );
     }
 }

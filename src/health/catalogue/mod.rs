@@ -15,13 +15,11 @@ use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::Judged;
 use crate::health::causes::Symptom;
 use crate::knowledge::Knowledge;
-use crate::units::{Fix, Rule};
+use crate::units::Rule;
 
 /// An entry of the catalogue.
 pub(crate) struct Definition {
     pub rule: Rule,
-    /// Applies if neither the problem nor a cause has a fix.
-    pub fix: fn() -> Fix,
     drift: Option<Check>,
     symptom: Option<Symptom>,
     test: Option<Test>,
@@ -114,7 +112,7 @@ mod tests {
     #[test]
     fn each_drift_check_has_a_fix() {
         for check in Check::ALL {
-            assert!(!check.definition().rule.fix.is_empty(), "{check:?}");
+            assert!(!(check.definition().rule.fix)().is_empty(), "{check:?}");
         }
     }
 

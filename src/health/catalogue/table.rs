@@ -333,17 +333,20 @@ catalogue! {
     NextStart: "next-start", plan Check, drift Warning Undeclared,
         "A member's configuration for its next start should match its running configuration.",
         "If its unit, environment, arguments or config file changed after it started, the upgrade's restart would \
-         apply that change too. So would a variable or a limit that it inherits from its host. A new proxy between the \
-         members is refused.",
+         apply that change too. So would a variable or a limit that it inherits from its host.",
         ["Revert the change or, if it is intended, run ", quorate!("restart"), ", which checks that the members would come back."];
     CertificateReadable: "certificate-readable", plan Check, drift Critical Unhealthy,
         "A member's account must be able to read its certificates and keys, and each key must match its certificate.",
         "etcd reads them at startup, so a running member would fail to restart.",
         "Fix the files, their owner or their mode.";
     CertificateValid: "certificate-valid", plan Check, drift Critical Unhealthy, symptom Certificate,
-        "A member's certificates must be currently valid, and fit the CA that its running peers have loaded.",
-        "Its peers would reject the member after a restart. etcd reads its CA only at the start.",
+        "A member's certificates must be currently valid.",
+        "Its peers and clients would reject the member.",
         "Renew the certificates first.";
+    CaAtNextStart: "ca-at-next-start", plan Check, drift Critical Unhealthy, symptom Certificate,
+        "A member's certificate must fit the CA that its running peers have loaded, and its CA file must cover theirs.",
+        "etcd reads its CA only at the start, so the member and its peers would reject each other after a restart.",
+        "Put the previous files back, and rotate the CA in steps.";
     CertificateLasts: "certificate-lasts", drift Warning Undeclared,
         "A member's certificates remain valid for longer than `certificates` in the `drift` block requires.",
         "Peers and clients refuse to connect to a member with an expired certificate.",
@@ -364,10 +367,17 @@ catalogue! {
          start.",
         "Revert the option. To move the data, then change data_dir or wal-dir in the spec.";
     StartPermitted: "start-permitted", plan Check, drift Critical Unhealthy,
-        "A member's account must be able to execute its binary and read its config file. For `drift`, that binary must also \
-         accept the options of the next start, and no proxy may cut the member off from its peers.",
+        "A member's account must be able to execute its binary and read its config file.",
         "These count only at startup, so a running member would fail to come back from a restart.",
-        "Fix the owner or mode of the file, or of a parent directory. Otherwise revert the option or the variable.";
+        "Fix the owner or mode of the file, or of a parent directory.";
+    OptionsAtNextStart: "options-at-next-start", drift Critical Unhealthy,
+        "A member's binary must accept the options of its next start.",
+        "etcd reads its options only at startup, so a running member would fail to come back from a restart.",
+        "Revert the option.";
+    ProxySparesPeers: "proxy-spares-peers", plan Check, drift Critical Unhealthy,
+        "No proxy variable may cut a member off from its peers after a restart.",
+        "etcd sends its peer traffic through the proxy in its environment, which it reads only at startup.",
+        "Add the addresses of all members to NO_PROXY, or remove the proxy.";
     MemberRestartable: "member-restartable", drift Warning Undeclared,
         "The member passes every other check that `plan` makes before it restarts a member.",
         "Otherwise the problem shows only when an upgrade is refused, or when the member does not come back from a reboot.",

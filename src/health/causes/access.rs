@@ -31,11 +31,11 @@ pub(super) fn causes(survey: &Survey<'_>, explained: &[Cause]) -> Vec<Cause> {
 }
 
 fn cause(survey: &Survey<'_>, kind: CauseKind, group: &[&SurveyedMember<'_>]) -> Cause {
-    let mut by_hint: BTreeMap<String, Vec<_>> = BTreeMap::new();
+    let mut by_hint: BTreeMap<crate::units::Fix, Vec<_>> = BTreeMap::new();
     for member in group {
-        let denial = member::authorized(member).unwrap_or_default().pop().and_then(|problem| problem.own_fix());
+        let denial = member::authorized(member).unwrap_or_default().pop().filter(|problem| !problem.fixes.is_empty());
         by_hint
-            .entry(denial.map_or_else(|| member::query_failure_hint(member), |fix| fix.to_string()))
+            .entry(denial.map_or_else(|| member::query_failure_hint(member), |problem| problem.joined_fix()))
             .or_default()
             .push(&member.view.name);
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::erased::CollectMap as _;
-use crate::units::{Fix, FixStep, HostAction, Invocation, MemberName, SpecEdit, fix, quorate};
+use crate::units::{Fix, HostAction, Invocation, MemberName, SpecEdit, fix, quorate};
 
 /// Steps to take in order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,7 +24,7 @@ pub(crate) struct CureStep {
     #[serde(flatten)]
     pub action: CureAction,
     /// The step for people. A command in it has the options that select the spec.
-    pub text: String,
+    pub text: Fix,
     /// The command line in `text`, if there is one to paste: on this machine for a `command`, and on each member's host
     /// for a `host` step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -35,9 +35,6 @@ pub(crate) struct CureStep {
     /// What a command is for, if its name does not say. `text` ends with it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub purpose: Option<String>,
-    /// `text` with its commands set apart, if it has any.
-    #[serde(skip)]
-    pub typed: Option<Fix>,
     #[serde(skip)]
     pub repair: Option<RepairCommand>,
 }
@@ -97,7 +94,7 @@ impl Cure {
 
     pub fn fix(&self) -> Fix {
         let mut fix = self.when.as_ref().map(|when| fix!("{when}, ")).unwrap_or_default();
-        fix.push(Fix::join(self.steps.iter().map(CureStep::fix), ", then "));
+        fix.push(Fix::join(self.steps.iter().map(|step| &step.text), ", then "));
         fix.push(".");
         if let Some(risk) = &self.risk {
             fix.push(format!(" {risk}"));
@@ -108,7 +105,7 @@ impl Cure {
 
 impl CureStep {
     pub fn command(command: Invocation) -> Self {
-        let text = format!("run {command}");
+        let text = fix!("run ", command.clone());
         let step = Self::new(CureAction::Command { args: command.args }, text);
         Self { command: Some(command.line), note: command.note, ..step }
     }
@@ -124,29 +121,8 @@ impl CureStep {
         Self { repair: Some(repair), ..Self::command(command) }
     }
 
-    fn fix(&self) -> Fix {
-        if let Some(fix) = &self.typed {
-            return fix.clone();
-        }
-        let text = self.text.clone();
-        match &self.action {
-            CureAction::Edit { edit, .. } => FixStep::Edit { edit: *edit, text }.into(),
-            CureAction::Host { action, .. } => FixStep::Host { action: *action, text }.into(),
-            CureAction::Command { args } => {
-                let bare = Invocation::new(args.clone());
-                let line = self.command.clone().unwrap_or_default();
-                let is_complete = line != bare.line;
-                fix!(
-                    "run ",
-                    Invocation { line, is_complete, note: self.note.clone(), ..bare },
-                    self.purpose.as_ref().map(|purpose| format!(" {purpose}")).unwrap_or_default()
-                )
-            }
-        }
-    }
-
     pub fn for_purpose(self, purpose: &str) -> Self {
-        Self { text: format!("{} {purpose}", self.text), purpose: Some(purpose.to_owned()), ..self }
+        Self { text: fix!(self.text, " {purpose}"), purpose: Some(purpose.to_owned()), ..self }
     }
 
     /// `apply`, which also replaces these members.
@@ -158,21 +134,20 @@ impl CureStep {
         Self::repair(RepairCommand::Recover { from: None, lost: lost.into_iter().cloned().collect() })
     }
 
-    fn new(action: CureAction, text: String) -> Self {
-        Self { action, text, command: None, note: None, purpose: None, typed: None, repair: None }
+    fn new(action: CureAction, text: impl Into<Fix>) -> Self {
+        Self { action, text: text.into(), command: None, note: None, purpose: None, repair: None }
     }
 
     pub fn on_hosts<'a>(
         action: HostAction,
         members: impl IntoIterator<Item = &'a MemberName>,
-        text: impl Into<String>,
+        text: impl Into<Fix>,
     ) -> Self {
-        Self::new(CureAction::Host { action, members: members.into_iter().cloned().collect() }, text.into())
+        Self::new(CureAction::Host { action, members: members.into_iter().cloned().collect() }, text)
     }
 
     pub fn precondition<'a>(members: impl IntoIterator<Item = &'a MemberName>, fix: Fix) -> Self {
-        let step = Self::on_hosts(HostAction::MeetPrecondition, BTreeSet::from_iter(members), fix.to_string());
-        Self { typed: Some(fix), ..step }
+        Self::on_hosts(HostAction::MeetPrecondition, BTreeSet::from_iter(members), fix)
     }
 
     pub fn set_absent(member: &MemberName) -> Self {
@@ -200,5 +175,5 @@ impl CureStep {
 /// `a = "1" and b = "2"`.
 pub(super) fn assignments(attributes: &[(&str, &str)]) -> String {
     let each: Vec<String> = attributes.iter().map(|(name, value)| format!("{name} = {value:?}")).collect();
-    crate::spec::listed(each.iter().map(String::as_str))
+    crate::units::listed(each.iter())
 }

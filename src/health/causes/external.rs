@@ -55,7 +55,7 @@ pub(crate) fn leave_to_own_tool(cures: &mut [Cure]) {
                 CureAction::Command { args } if args[0] == "apply" => {
                     format!(
                         "replace {}",
-                        crate::spec::listed(args.iter().filter_map(|it| it.strip_prefix("-replace=")))
+                        crate::units::listed(args.iter().filter_map(|it| it.strip_prefix("-replace=")))
                     )
                 }
                 CureAction::Command { args } if args[0] == "restore" => "restore a backup".to_owned(),

@@ -158,5 +158,5 @@ fn faults(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cause> {
 }
 
 fn names<'a>(members: impl IntoIterator<Item = &'a MemberName>) -> String {
-    crate::spec::listed(members.into_iter().map(MemberName::as_str))
+    crate::units::listed(members.into_iter().map(MemberName::as_str))
 }

@@ -13,7 +13,7 @@ use crate::health::links;
 use crate::health::member_list::newest;
 use crate::health::traces::is_emptied;
 use crate::spec::capabilities::MemberAccess;
-use crate::units::MemberName;
+use crate::units::{Fix, MemberName, fix};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Quorum {
@@ -247,9 +247,9 @@ impl<'a> Outage<'a> {
     fn reach(&self, members: &[MemberName]) -> CureStep {
         // Hosts that fail together have much the same hints.
         let hints = self.survey.failure_hints_of(&members[..1]);
-        let how = if hints.is_empty() { String::new() } else { format!(" ({})", hints.join("; ")) };
+        let how = if hints.is_empty() { Fix::default() } else { fix!(" (", Fix::join(hints, "; "), ")") };
         let hosts = if members.len() == 1 { "host" } else { "hosts" };
-        CureStep::on_hosts(HostAction::MakeReachable, members, format!("make the {hosts} reachable{how}"))
+        CureStep::on_hosts(HostAction::MakeReachable, members, fix!("make the {hosts} reachable", how))
     }
 
     fn for_hosts(&self, members: &[MemberName]) -> Vec<Cure> {

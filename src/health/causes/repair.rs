@@ -9,8 +9,7 @@ use crate::facts::url_list::{LISTEN_CLIENT, LISTEN_PEER};
 use crate::facts::urls::{address_of, host_of};
 use crate::health::capacity::{DISK_HEADROOM, is_disk_full};
 use crate::health::{binary, certificates};
-use crate::spec::listed;
-use crate::units::{MemberName, shell_word, shell_words};
+use crate::units::{MemberName, listed, shell_word, shell_words};
 
 /// More than the 40,000 that etcd's own unit sets.
 const ENOUGH_FILES: u64 = 65_536;

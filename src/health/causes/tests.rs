@@ -169,7 +169,10 @@ fn members_that_need_the_same_repair_share_one_step() {
     let situation = ["m1", "m2"].into_iter().fold(cluster().without_leader(), as_etcd);
     let status = assert_causes(&situation, &[(Kind::PermissionDenied, "FixPermissions, apply")]);
     let step = &status.causes[0].cures[0].steps[0];
-    assert!(step.text.starts_with("on m1 and m2, /var/lib/my etcd belongs to root, but etcd runs as etcd"), "{step:?}");
+    assert!(
+        step.text.to_string().starts_with("on m1 and m2, /var/lib/my etcd belongs to root, but etcd runs as etcd"),
+        "{step:?}"
+    );
     assert_eq!(step.command.as_deref(), Some("chown -R -- etcd '/var/lib/my etcd'"));
 }
 
@@ -214,7 +217,7 @@ fn two_lost_hosts() {
     insta::assert_snapshot!(status_text(&status, Style::plain(100)));
     let mut refusals = situation.plan().unwrap_err();
     advise_refusals(&status.causes, &mut refusals);
-    assert!(refusals.iter().all(|refusal| refusal.fix == status.wrong[0].todo), "{refusals:#?}");
+    assert!(refusals.iter().all(|refusal| refusal.fixes == status.wrong[0].fixes), "{refusals:#?}");
 }
 
 #[test]
@@ -223,7 +226,7 @@ fn a_refusal_of_a_member_without_quorum_advises_to_start_the_others() {
     let mut refusals = cluster().silent("m1").plan().unwrap_err();
     advise_refusals(&status.causes, &mut refusals);
     let refusal = refusals.iter().find(|refusal| refusal.rule == "member-answers").unwrap();
-    assert_eq!(refusal.fix, status.causes[0].fix().to_string());
+    assert_eq!(refusal.joined_fix(), status.causes[0].fix());
 }
 
 #[test]

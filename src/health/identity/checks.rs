@@ -9,9 +9,8 @@ use crate::facts::identity::{
 use crate::facts::survey::Survey;
 use crate::health::cluster::is_without_data;
 use crate::health::{Judged, NotMade, one};
-use crate::spec::listed;
 use crate::spec::model::Cluster;
-use crate::units::{ClusterName, Problem};
+use crate::units::{ClusterName, Problem, listed};
 
 pub(crate) fn identity(cluster: &Cluster, survey: &Survey<'_>, found: &Identification) -> Judged {
     match &found.identity {
@@ -32,7 +31,7 @@ pub(crate) fn fork(found: &Identification) -> Option<Problem> {
         return None;
     }
     let rivals: Vec<String> = found.rivals.iter().map(describe_branch).collect();
-    let rivals = listed(rivals.iter().map(String::as_str));
+    let rivals = listed(rivals.iter());
     let observed = match own.is_given_up() {
         true => format!("the cluster has forked, and this branch was given up for {rivals}"),
         false => format!("the cluster has forked: it shares its identity with {rivals}"),
@@ -143,7 +142,7 @@ fn describe_group(cluster: &Cluster, owner: &str, group: &[&ForeignMember]) -> S
         (false, 1) => "has a member of",
         (false, _) => "have members of",
     };
-    format!("{} {verb} {owner}", listed(places.iter().map(String::as_str)))
+    format!("{} {verb} {owner}", listed(places.iter()))
 }
 
 fn describe_owner(cluster: &Cluster, member: &ForeignMember) -> String {
@@ -166,7 +165,7 @@ pub(crate) fn describe_clusters(records: &[&IdentityRecord]) -> String {
         format!("{}{place}", record.identity)
     };
     let each: Vec<String> = records.iter().map(describe).collect();
-    listed(each.iter().map(String::as_str))
+    listed(each.iter())
 }
 
 fn describe_names(names: &BTreeSet<ClusterName>) -> String {

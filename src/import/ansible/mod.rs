@@ -16,7 +16,8 @@ pub(crate) use ssh::{Overrides, SshHost};
 pub(crate) use yaml::variable_file;
 
 use crate::erased::{CollectMap as _, Order as _};
-use crate::spec::{did_you_mean, listed, quoted};
+use crate::spec::{did_you_mean, quoted};
+use crate::units::listed;
 
 /// The group that contains every host.
 const ALL: &str = "all";

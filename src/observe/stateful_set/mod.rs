@@ -18,7 +18,7 @@ use started::StartReport;
 
 use crate::clock::TimedWait;
 use crate::etcd::{Client, Dialer, Endpoint};
-use crate::facts::inventory::{EtcdFacts, Failure, FailureKind, MemberView, Observed, Unobserved};
+use crate::facts::inventory::{EtcdFacts, FailureKind, MemberView, Observed, Unobserved};
 use crate::facts::pod::{MemberPod, PodTrouble, PodTroubleKind};
 use crate::host::{ByteStream, Host};
 use crate::kubernetes::{KubeError, Launch, Namespace, PodSet, SetObject, SetPod};
@@ -26,7 +26,7 @@ use crate::observe::endpoint::not_asked;
 use crate::observe::{ObserveOptions, access, external};
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, Member, StatefulSet};
-use crate::units::{Fix, Hinted, Problem};
+use crate::units::{Hinted, Problem};
 
 const CLIENT_PORT: i32 = 2379;
 /// How long a plan waits for a pod that is just being stopped or started.
@@ -51,8 +51,7 @@ pub(super) async fn observe(
 
 /// Nothing is known of the member, which may well serve its clients.
 fn inaccessible(problem: Problem) -> Unobserved {
-    let failure = Failure { kind: FailureKind::NotAsked, hints: Fix::texts(&problem.fixes) };
-    Unobserved { why: problem.observed, failure }
+    problem.under(FailureKind::NotAsked)
 }
 
 impl From<KubeError> for Unobserved {
@@ -189,7 +188,7 @@ impl Observer<'_> {
 
     async fn query(&self, client: Client, pod: &MemberPod) -> Result<(Client, EtcdFacts), Unobserved> {
         let answer = external::query(client, self.options).await;
-        if answer.as_ref().is_err_and(|unobserved| unobserved.failure.kind.is_unresponsive()) {
+        if answer.as_ref().is_err_and(|unobserved| unobserved.rule.is_unresponsive()) {
             // A port that cannot be forwarded says nothing about the member.
             self.pods.namespace.forward(&pod.name, self.target(pod)?.port).await?;
         }

@@ -139,7 +139,7 @@ fn cost_of_comparisons(rungs: &[Rung], db_size: Bytes) -> Option<Note> {
          wait for up to about {}. To skip it, set compare_hashes = false in the `rollout` block",
         estimate::read(db_size)
     );
-    (compares && db_size >= MAX_CHEAP_HASH).then(|| Note::new(PlanRule::DataEqual, text))
+    (compares && db_size >= MAX_CHEAP_HASH).then(|| Note::of(PlanRule::DataEqual, text))
 }
 
 fn corrected_at_start(rungs: &[Rung], survey: &Survey<'_>) -> Vec<MemberName> {
@@ -160,16 +160,16 @@ fn corrected_at_start(rungs: &[Rung], survey: &Survey<'_>) -> Vec<MemberName> {
 
 fn correction_warning(name: &MemberName) -> Note {
     let text = "its raft snapshot has stale voters. It gets the listed ones before the member is started";
-    Note { member: Some(name.clone()), ..Note::new(PlanRule::RaftVoters, text) }
+    Note { member: Some(name.clone()), ..Note::of(PlanRule::RaftVoters, text) }
 }
 
 fn fork_warning(problem: Problem) -> Note {
     let text = format!("{}. This plan changes only the declared members", problem.observed);
-    Note::new(PlanRule::ClusterIdentity, text)
+    Note::of(PlanRule::ClusterIdentity, text)
 }
 
 fn other_name_warning(problem: Problem) -> Note {
-    Note::new(PlanRule::ClusterIdentity, format!("{problem}. {}", problem.own_fix().unwrap_or_default()))
+    Note::of(PlanRule::ClusterIdentity, Problem::observed(&problem.observed).fix(problem.joined_fix()))
 }
 
 pub(in crate::plan) fn number_steps(rungs: &mut [Rung]) {

@@ -3,8 +3,8 @@
 use crate::facts::inventory::MemberView;
 use crate::health::Judged;
 use crate::plan::model::{Check, CheckOutcome, Note, Refusal};
-use crate::plan::rules::{PlanRule, RuleName};
-use crate::units::{MemberName, Problem, TypedFixes, one_line};
+use crate::plan::rules::PlanRule;
+use crate::units::{MemberName, Problem, RuleId, listed, one_line};
 
 /// Collects the results of the checks during planning.
 #[derive(Debug, Clone, Default)]
@@ -53,7 +53,7 @@ impl<S: Subject> Subject for Option<S> {
 #[must_use]
 pub(crate) struct Violation<'f> {
     findings: &'f mut Findings,
-    rule: String,
+    rule: RuleId,
     member: Option<MemberName>,
     host: Option<String>,
     source: Option<String>,
@@ -71,30 +71,26 @@ impl Violation<'_> {
 
     pub fn refuse(self, problem: Problem) {
         let Self { findings, rule, member, host, source } = self;
-        let of_rule =
-            || PlanRule::ALL.iter().find(|known| known.name() == rule).map(|known| (known.definition().fix)());
-        let fix = problem.own_fix().or_else(of_rule).unwrap_or_default();
-        let seen = one_line(&problem.observed);
-        let must = problem.expected;
+        let of_rule = || PlanRule::from_id(&rule).map(|rule| (rule.definition().rule.fix)()).unwrap_or_default();
+        let problem = problem.or_fix(of_rule);
+        // The message of a refusal names its subject.
         let refusal = Refusal {
-            rule,
             member,
             host,
-            seen,
-            must,
-            fix: fix.to_string(),
-            typed: TypedFixes(vec![fix]),
             source,
-            diff: Vec::new(),
+            subject: String::new(),
+            observed: one_line(&problem.observed),
+            ..problem.under(rule)
         };
         if !findings.refusals.contains(&refusal) {
             findings.refusals.push(refusal);
         }
     }
 
-    pub fn warn(self, text: impl Into<String>) {
+    pub fn warn(self, problem: impl Into<Problem>) {
         let Self { findings, rule, member, source, .. } = self;
-        findings.warnings.push(Note { rule, member, text: text.into(), source });
+        let Problem { observed, fixes, .. } = problem.into();
+        findings.warnings.push(Note { member, source, ..Problem::observed(observed).fixes(fixes).under(rule) });
     }
 }
 
@@ -103,16 +99,13 @@ pub fn names_with_verb(names: &[MemberName], singular: &str, plural: &str) -> St
     match names {
         [] => format!("no member {singular}"),
         [only] => format!("{only} {singular}"),
-        [rest @ .., last] => {
-            let rest: Vec<&str> = rest.iter().map(MemberName::as_str).collect();
-            format!("{} and {last} {plural}", rest.join(", "))
-        }
+        _ => format!("{} {plural}", listed(names)),
     }
 }
 
 impl Findings {
-    pub(crate) fn rule(&mut self, rule: impl RuleName) -> Violation<'_> {
-        Violation { findings: self, rule: rule.rule_name().to_owned(), member: None, host: None, source: None }
+    pub(crate) fn rule(&mut self, rule: impl Into<RuleId>) -> Violation<'_> {
+        Violation { findings: self, rule: rule.into(), member: None, host: None, source: None }
     }
 
     /// Refuses for each problem that a health check has found, and returns whether there was none. A check that was not
@@ -145,15 +138,15 @@ impl Findings {
         }
     }
 
-    pub(crate) fn pass(&mut self, rule: impl RuleName, text: impl Into<String>) {
+    pub(crate) fn pass(&mut self, rule: impl Into<RuleId>, text: impl Into<String>) {
         self.check(rule, CheckOutcome::Passed, text.into());
     }
 
-    pub(crate) fn later(&mut self, rule: impl RuleName, text: impl Into<String>) {
+    pub(crate) fn later(&mut self, rule: impl Into<RuleId>, text: impl Into<String>) {
         self.check(rule, CheckOutcome::Later, text.into());
     }
 
-    fn check(&mut self, rule: impl RuleName, outcome: CheckOutcome, text: String) {
-        self.checks.push(Check { rule: rule.rule_name().to_owned(), outcome, text });
+    fn check(&mut self, rule: impl Into<RuleId>, outcome: CheckOutcome, text: String) {
+        self.checks.push(Check { rule: rule.into(), outcome, text });
     }
 }

@@ -25,7 +25,7 @@ pub(super) fn warnings<'s>(steps: impl Iterator<Item = &'s Step>, survey: &Surve
                 continue;
             }
             let text = format!("{tool} manages {}, and would undo this run. Have it {}", file.path, values.join(", "));
-            notes.push(Note { member: Some(name.clone()), ..Note::new(PlanRule::FileManaged, text) });
+            notes.push(Note { member: Some(name.clone()), ..Note::of(PlanRule::FileManaged, text) });
         }
     }
     notes

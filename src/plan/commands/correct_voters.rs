@@ -24,8 +24,7 @@ use crate::plan::rules::PlanRule;
 use crate::plan::steps::pass::check_binaries_on_disk;
 use crate::plan::steps::{projection, rolling};
 use crate::spec::capabilities::MemberAccess;
-use crate::spec::listed;
-use crate::units::{MemberName, Problem, Span, fix, quorate};
+use crate::units::{MemberName, Problem, Span, fix, listed, quorate};
 
 pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult {
     if input.inventory.access() == MemberAccess::EtcdApi {

@@ -173,7 +173,7 @@ fn preconditions(refusals: &[Refusal]) -> Vec<CureStep> {
         }
         rules.push(&refusal.rule);
         let members = refusals.iter().filter(|other| other.rule == refusal.rule).filter_map(|it| it.member.as_ref());
-        let fix = fix!(refusal.typed_fix().without_period(), format!(" ({})", refusal.seen));
+        let fix = fix!(refusal.joined_fix().without_period(), format!(" ({})", refusal.observed));
         steps.push(CureStep::precondition(members, fix));
     }
     steps

@@ -149,9 +149,11 @@ fn check_member(cluster: &Cluster, request: &DestroyRequest, member: &SurveyedMe
     match member.status {
         MemberState::HostUnknown { .. } => {
             for problem in crate::health::member::host_reachable(member).unwrap_or_default() {
-                let reach = problem.own_fix().clone().unwrap_or_default();
-                let problem =
-                    problem.fix(format!("{reach}. If the host is lost, set state = \"absent\" in the member's block"));
+                let reach = problem.joined_fix();
+                let problem = problem.fix(crate::units::fix!(
+                    reach,
+                    ". If the host is lost, set state = \"absent\" in the member's block"
+                ));
                 let expected = "every host must be reachable, so that no member is left running";
                 findings.rule(PlanRule::HostReachable).member(member.view).refuse(problem.expected(expected));
             }
@@ -259,7 +261,7 @@ fn backup_note(backup: Option<&BackupAction>, request: &DestroyRequest) -> Optio
         }
         None => format!("an interrupted run took the final backup {}", request.begun.as_ref()?.backup.as_ref()?),
     };
-    Some(Note::new(PlanRule::FinalBackup, text))
+    Some(Note::of(PlanRule::FinalBackup, text))
 }
 
 fn removal_step(member: &SurveyedMember<'_>) -> Step {

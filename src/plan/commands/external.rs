@@ -57,7 +57,7 @@ fn check(input: &Input<'_>, survey: &Survey<'_>) -> Findings {
         None => !refusal.is(PlanRule::OneLeader) || hidden.is_empty() || survey.infer_quorum() != Some(true),
     });
     if !hidden.is_empty() {
-        let names = crate::spec::listed(hidden.iter().map(|name| name.as_str()));
+        let names = crate::units::listed(hidden.iter().map(|name| name.as_str()));
         findings.rule(PlanRule::RuntimeExternal).warn(format!("{names} cannot be checked through the one endpoint"));
     }
     findings

@@ -12,6 +12,7 @@ mod kind;
 mod maintenance;
 mod member;
 mod membership;
+mod problems;
 mod rehearsal;
 mod restore;
 mod stage;
@@ -37,6 +38,7 @@ pub use maintenance::DefragAction;
 pub(crate) use maintenance::{ClientUrlChange, HookCall, Neighbor, Reboot, StopConditions};
 pub use member::{HandOver, MemberAction, Operation, Role};
 pub use membership::{Joining, MembershipAction, MembershipChange, MembershipOperation, Retirement, Suspension};
+pub use problems::{Note, Refusal};
 pub(crate) use rehearsal::{FailedPhase, PhaseKind, RehearsalVerdict, Unrehearsed};
 pub use restore::{Proof, RestoreAction, RestoreMember, RestoreSource, SavedV2, SavedV3, SnapshotFile};
 use serde::{Deserialize, Serialize};
@@ -57,8 +59,8 @@ pub use crate::health::address::PeerUrlChange;
 use crate::plan::rules::PlanRule;
 use crate::spec::model::{Cluster, HoldPoint};
 use crate::units::{
-    Bytes, ClusterId, ClusterName, Fix, MemberId, MemberName, Minor, Revision, Sha256, Span, Timestamp, TypedFixes,
-    Verification, Version, fix,
+    Bytes, ClusterId, ClusterName, MemberId, MemberName, Minor, Revision, RuleId, Sha256, Span, Timestamp,
+    Verification, Version,
 };
 
 /// The format version of a saved plan. A plan with another version is refused.
@@ -136,9 +138,12 @@ pub struct Plan {
     pub(crate) kubeadm_changes: Vec<crate::facts::kubeadm::KubeadmChange>,
     /// The preflight checks and their outcomes.
     pub checks: Vec<Check>,
+    #[serde(with = "problems::stored_notes")]
+    #[cfg_attr(test, schemars(with = "Vec<problems::StoredNote<String>>"))]
     pub warnings: Vec<Note>,
     /// What is worth knowing, but calls for no action.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty", with = "problems::stored_notes")]
+    #[cfg_attr(test, schemars(with = "Vec<problems::StoredNote<String>>"))]
     pub(crate) notes: Vec<Note>,
     /// The `-var`, `-var-file` and `-cluster` arguments given when the plan was saved, so that a command that continues
     /// its run uses the same ones.
@@ -601,6 +606,8 @@ pub struct Rung {
     pub no_return: Option<NoReturn>,
     /// The effects on clients, and the client-facing changes in the new version.
     pub clients: Vec<String>,
+    #[serde(with = "problems::stored_notes")]
+    #[cfg_attr(test, schemars(with = "Vec<problems::StoredNote<String>>"))]
     pub advisories: Vec<Note>,
 }
 
@@ -692,7 +699,7 @@ pub enum Undo {
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "PlanCheck"))]
 pub struct Check {
     /// The stable name of the rule.
-    pub rule: String,
+    pub rule: RuleId,
     pub outcome: CheckOutcome,
     pub text: String,
 }
@@ -705,84 +712,4 @@ pub enum CheckOutcome {
     /// The check is deferred to a step of the run.
     Later,
     Warning,
-}
-
-/// A message with the stable name of the rule that produced it.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct Note {
-    pub rule: String,
-    pub member: Option<MemberName>,
-    pub text: String,
-    pub source: Option<String>,
-}
-
-impl Note {
-    /// Returns a note about the whole cluster.
-    pub(crate) fn new(rule: PlanRule, text: impl Into<String>) -> Self {
-        Self { rule: rule.name().to_owned(), member: None, text: text.into(), source: None }
-    }
-}
-
-/// One reason why a plan was refused. There may be several.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct Refusal {
-    /// The stable name of the rule.
-    pub rule: String,
-    pub member: Option<MemberName>,
-    pub host: Option<String>,
-    /// What was observed.
-    pub seen: String,
-    /// What is expected.
-    pub must: String,
-    /// How to fix it.
-    pub fix: String,
-    #[serde(skip)]
-    pub typed: TypedFixes,
-    pub source: Option<String>,
-    /// The file changes that quorate would make if the spec allowed them, in `diff -u` format.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub diff: Vec<String>,
-}
-
-impl PartialEq for Refusal {
-    fn eq(&self, other: &Self) -> bool {
-        self.stored_fields() == other.stored_fields()
-    }
-}
-
-impl Eq for Refusal {}
-
-impl PartialOrd for Refusal {
-    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl Ord for Refusal {
-    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        self.stored_fields().cmp(&other.stored_fields())
-    }
-}
-
-impl Refusal {
-    fn stored_fields(&self) -> impl Ord {
-        let Self { rule, member, host, seen, must, fix, typed: _, source, diff } = self;
-        (rule, member, host, seen, must, fix, source, diff)
-    }
-
-    pub(crate) fn typed_fix(&self) -> Fix {
-        self.typed.of_one(&self.fix)
-    }
-
-    pub(crate) fn set_fix(&mut self, fix: Fix) {
-        self.fix = fix.to_string();
-        self.typed = TypedFixes(vec![fix]);
-    }
-
-    /// Continues the last sentence of the fix, as with an alternative that only a later check knows.
-    pub(crate) fn extend_fix(&mut self, more: impl Into<Fix>) {
-        self.set_fix(fix!(self.typed_fix().without_period(), more.into()));
-    }
 }

@@ -6,8 +6,7 @@ use crate::facts::origin::{Doubt, DoubtReason, Doubts, StoredContent};
 use crate::plan::base::findings::Findings;
 use crate::plan::model::{Note, Refusal};
 use crate::plan::rules::PlanRule;
-use crate::spec::listed;
-use crate::units::{Problem, fix, quorate};
+use crate::units::{Problem, fix, listed, quorate};
 
 /// Returns one warning for each reason, however much content it concerns.
 pub(crate) fn warnings(doubts: &Doubts) -> Vec<Note> {
@@ -18,7 +17,7 @@ pub(crate) fn warnings(doubts: &Doubts) -> Vec<Note> {
     for (reason, contents) in by_reason(&doubts.ignored) {
         texts.push(format!("{}, so the rebuild takes no files from there", describe(reason, &contents)));
     }
-    texts.into_iter().map(|text| Note::new(PlanRule::BackupOrigin, text)).collect()
+    texts.into_iter().map(|text| Note::of(PlanRule::BackupOrigin, text)).collect()
 }
 
 pub(crate) fn problem(doubt: &Doubt) -> Problem {
@@ -66,7 +65,7 @@ fn name(content: &StoredContent) -> String {
 }
 
 fn describe(reason: DoubtReason, contents: &[String]) -> String {
-    let names = listed(contents.iter().map(String::as_str));
+    let names = listed(contents.iter());
     let is = if contents.len() == 1 { "is" } else { "are" };
     match reason {
         DoubtReason::Differs => format!("{names} {is} not the backup that the state has recorded under that ID"),

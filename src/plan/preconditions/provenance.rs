@@ -82,7 +82,7 @@ pub(crate) fn warn_unproved(version: &Version) -> Note {
         "etcd {version} is taken from the cache on trust, because its source cannot be reached to check it against its \
          checksum"
     );
-    Note::new(PlanRule::ReleaseChecksum, text)
+    Note::of(PlanRule::ReleaseChecksum, text)
 }
 
 /// Adds those that the plan does not have yet.
@@ -116,7 +116,7 @@ mod tests {
 
         situation.cluster.requires_sandbox = true;
         let refusals = exposed("3.5.37").review(&situation.cluster, &mut plan).unwrap_err();
-        assert!(refusals[0].is(PlanRule::HostPrograms) && refusals[0].seen.contains("neither"), "{refusals:?}");
+        assert!(refusals[0].is(PlanRule::HostPrograms) && refusals[0].observed.contains("neither"), "{refusals:?}");
         assert!(exposed("3.6.14").review(&situation.cluster, &mut plan).is_ok());
     }
 }

@@ -77,7 +77,7 @@ fn an_upgrade_asks_for_its_release_and_the_keys_of_its_backup() {
 fn each_missing_release_is_refused_with_its_own_reason() {
     let mut situation = healthy("3.1.20").to("3.3.27");
     situation.releases.clear();
-    let observed: Vec<String> = refusals(situation.apply(&[]).0).into_iter().map(|refusal| refusal.seen).collect();
+    let observed: Vec<String> = refusals(situation.apply(&[]).0).into_iter().map(|refusal| refusal.observed).collect();
     assert_eq!(observed, ["no source has 3.2", "no source has 3.3"]);
 }
 

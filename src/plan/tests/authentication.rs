@@ -31,7 +31,7 @@ fn authorized_user_gets_a_plan() {
 fn user_without_permission_is_refused() {
     let denied = with_authentication().with_a_user().etcd("m1", |etcd| {
         etcd.denied = Some(denial().to_string());
-        etcd.denied_hints = denial().hints();
+        etcd.denied_hints = denial().fixes();
         etcd.unhealthy = Some(IllHealth::Reported("its keys cannot be counted".to_owned()));
     });
     assert_snapshot!(denied.refused("let-in"));
@@ -64,6 +64,6 @@ fn upgrade_to_3_5_with_auth_needs_frozen_users() {
     let frozen = rung.declared(|cluster| cluster.rollout.users = Users::Frozen);
     let plan = frozen.plan().unwrap();
     assert!(
-        plan.warnings.iter().any(|note| note.rule == "auth-frozen-3.5" && note.text.contains("users = \"frozen\""))
+        plan.warnings.iter().any(|note| note.rule == "auth-frozen-3.5" && note.observed.contains("users = \"frozen\""))
     );
 }

@@ -126,7 +126,7 @@ fn an_old_member_is_elsewhere() {
     assert_snapshot!(old.refused("hosts-empty"));
     let timed_out = Elsewhere { unfinished: true, ..Elsewhere::default() };
     let plan = empty_hosts("3.5.37").host("m3", |host| host.elsewhere = timed_out.clone()).plan().unwrap();
-    assert!(plan.warnings.iter().any(|note| note.rule == "hosts-empty" && note.text.contains("timed out")));
+    assert!(plan.warnings.iter().any(|note| note.rule == "hosts-empty" && note.observed.contains("timed out")));
 }
 
 /// An existing binary at the new member's path is not overwritten, and is reported before anything is created.

@@ -215,7 +215,7 @@ fn assert_shared_binary_warning(link_target: Option<String>) {
         host.processes.iter_mut().for_each(|process| process.exe = "/opt/etcd-v3.1.20/etcd".to_owned());
     });
     let warnings = case.plan().unwrap().warnings;
-    let text = &warnings.iter().find(|note| note.rule == "binary-of-others").unwrap().text;
+    let text = &warnings.iter().find(|note| note.rule == "binary-of-others").unwrap().observed;
     assert!(text.contains("etcd-events.service"), "{text}");
 }
 
@@ -405,10 +405,10 @@ fn no_space_to_restart_without_a_rollback_point() {
 fn hint_of_a_host_error_becomes_the_fix() {
     let mut away = rung().unreachable("m3");
     away.view("m3").host = Observed::Unknown { why: "h3: cannot connect: no route".to_owned() };
-    away.view("m3").failure.hints = vec!["check that the host is up".to_owned()];
+    away.view("m3").failure.hints = vec!["check that the host is up".into()];
     let refusals = away.plan().unwrap_err();
     assert_eq!(
-        (refusals[0].seen.as_str(), refusals[0].fix.as_str()),
+        (refusals[0].observed.as_str(), refusals[0].joined_fix().to_string().as_str()),
         ("h3: cannot connect: no route", "check that the host is up")
     );
 }
@@ -451,13 +451,13 @@ fn misleading_paths_and_old_etcdctl_are_reported() {
         host.processes[0].exe = "/opt/etcd-v3.1.20-linux-amd64/etcd".to_owned();
     });
     let warnings = case.plan().unwrap().warnings;
-    let warning_text = |rule: &str| warnings.iter().find(|note| note.rule == rule).unwrap().text.clone();
+    let warning_text = |rule: &str| warnings.iter().find(|note| note.rule == rule).unwrap().observed.clone();
     assert!(warning_text("binary-folder").contains("named after 3.1.20"), "{}", warning_text("binary-folder"));
     let linked = rung().facts("m3", |facts| facts.binary.link_target = Some("/opt/etcd-v3.1.20/etcd".to_owned()));
     let warnings = linked.plan().unwrap().warnings;
-    let notes: Vec<_> = warnings.iter().filter(|note| note.rule.starts_with("binary-")).collect();
+    let notes: Vec<_> = warnings.iter().filter(|note| note.rule.as_str().starts_with("binary-")).collect();
     assert!(
-        matches!(notes.as_slice(), [one] if one.text.contains("will point to") && one.text.contains("3.2.32/etcd")),
+        matches!(notes.as_slice(), [one] if one.observed.contains("will point to") && one.observed.contains("3.2.32/etcd")),
         "{notes:?}"
     );
     assert!(warning_text("etcdctl-stays").starts_with("/usr/bin/etcdctl stays"), "{}", warning_text("etcdctl-stays"));

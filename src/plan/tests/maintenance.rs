@@ -40,7 +40,7 @@ fn plan_job(case: &Situation, job: Job) -> Result<Plan, Vec<Refusal>> {
 }
 
 fn rules(result: Result<Plan, Vec<Refusal>>) -> Vec<String> {
-    result.map(|plan| plan.kind).unwrap_err().into_iter().map(|refusal| refusal.rule).collect()
+    result.map(|plan| plan.kind).unwrap_err().into_iter().map(|refusal| refusal.rule.to_string()).collect()
 }
 
 fn disrupted(plan: &Plan) -> Vec<&str> {
@@ -271,7 +271,7 @@ fn allow_downtime_does_not_weaken_other_plans() {
 fn the_downtime_of_a_small_kubeadm_cluster_includes_the_kubelets_delay() {
     let downtime = |case: &Situation| {
         let plan = plan_job(case, Job::Restart).unwrap();
-        plan.warnings.into_iter().find(|note| note.is(PlanRule::QuorumWithoutMember)).unwrap().text
+        plan.warnings.into_iter().find(|note| note.is(PlanRule::QuorumWithoutMember)).unwrap().observed
     };
     let kubeadm = |members| {
         small("3.5.37", members).every_host(|host| {

@@ -60,7 +60,7 @@ impl Situation {
 
     #[track_caller]
     pub(super) fn rules_against(&self, replace: &[&str]) -> Vec<String> {
-        self.membership(replace).unwrap().unwrap_err().into_iter().map(|refusal| refusal.rule).collect()
+        self.membership(replace).unwrap().unwrap_err().into_iter().map(|refusal| refusal.rule.to_string()).collect()
     }
 }
 
@@ -246,7 +246,7 @@ fn members_change_before_the_version() {
 fn a_leader_that_cannot_be_queried_is_removed_with_an_election() {
     let plan = healthy("3.5.37").managed().unreachable("m2").absent("m2").changed(&[]);
     assert!(outline(&plan).ends_with("remove m2"), "{}", outline(&plan));
-    assert!(plan.warnings.iter().any(|warning| warning.text.contains("Writes wait for an election")));
+    assert!(plan.warnings.iter().any(|warning| warning.observed.contains("Writes wait for an election")));
 }
 
 #[test]
@@ -271,7 +271,7 @@ fn a_member_that_waits_for_an_absent_voter_names_it() {
     let refusals = waiting(with_members("3.4.45", 2).down("m1")).membership(&[]).unwrap().unwrap_err();
     let [refusal] = refusals.as_slice() else { panic!("{refusals:?}") };
     assert_eq!(refusal.rule, "membership-quorum");
-    assert!(refusal.fix.starts_with("start m1 on its host"), "{}", refusal.fix);
+    assert!(refusal.joined_fix().to_string().starts_with("start m1 on its host"), "{}", refusal.joined_fix());
     // The regular planner starts declared members.
     assert!(waiting(healthy("3.4.45").down("m1").down("m3")).membership(&[]).is_none());
     assert!(with_members("3.4.45", 2).down("m1").down("m2").absent("m1").membership(&[]).is_none());
@@ -339,7 +339,7 @@ fn files_that_cannot_be_copied_fall_back_to_the_template() {
     ] {
         let plan = situation.changed(&[]);
         assert_eq!(plan.creation_of(&name("m4")).unwrap().spec.copied, None);
-        let is_explained = plan.warnings.iter().any(|note| note.rule == "member-files" && note.text.contains(why));
+        let is_explained = plan.warnings.iter().any(|note| note.rule == "member-files" && note.observed.contains(why));
         assert!(is_explained, "{why}: {:?}", plan.warnings);
     }
 }
@@ -421,7 +421,7 @@ fn an_outdated_initial_cluster_is_rewritten_where_that_is_allowed() {
     assert_eq!(written(&shrunk().with_rewrites().changed(&[])), 2);
     let kept = shrunk().changed(&[]);
     assert_eq!(written(&kept), 0);
-    assert!(kept.warnings.iter().any(|warning| warning.text.contains(&format!("initial-cluster={list} "))));
+    assert!(kept.warnings.iter().any(|warning| warning.observed.contains(&format!("initial-cluster={list} "))));
 }
 
 #[test]
@@ -515,6 +515,6 @@ fn a_spec_from_before_tls_creates_no_member_beside_peers_that_use_it() {
     };
     for refused in [secured().membership(&["m2"]), secured().not_created("m3").membership(&[])] {
         let refusals = refused.unwrap().unwrap_err();
-        assert!(refusals.iter().any(|refusal| refusal.fix.contains("`certificates` block")), "{refusals:?}");
+        assert!(refusals.iter().any(|refusal| refusal.joined_fix().contains("`certificates` block")), "{refusals:?}");
     }
 }

@@ -94,7 +94,7 @@ fn intermediate_release_too_old() {
     let pinned = pinned.declared(|cluster| _ = cluster.via.insert(Minor::new(3, 5), version("3.5.16")));
     let refusals = pinned.plan().unwrap_err();
     assert_eq!(refusals.len(), 1, "{refusals:?}");
-    assert_eq!(refusals[0].seen, "`via` sets 3.5.16 for 3.5, on the path to 3.6.18");
+    assert_eq!(refusals[0].observed, "`via` sets 3.5.16 for 3.5, on the path to 3.6.18");
 }
 
 #[test]
@@ -106,7 +106,11 @@ fn intermediate_release_unavailable() {
     let mut half_way = healthy("3.1.20").to("3.3.27").runs("m1", "3.2.32");
     half_way.missing = lacks.missing.clone();
     let refusal = half_way.plan().unwrap_err().into_iter().find(|refusal| refusal.rule == "release-available").unwrap();
-    assert!(refusal.fix.contains("the release must be 3.2.32") && !refusal.fix.contains("via"), "{}", refusal.fix);
+    assert!(
+        refusal.joined_fix().contains("the release must be 3.2.32") && !refusal.joined_fix().contains("via"),
+        "{}",
+        refusal.joined_fix()
+    );
 }
 
 #[test]

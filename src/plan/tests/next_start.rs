@@ -10,14 +10,15 @@ use crate::plan::rules::PlanRule;
 
 fn critical_checks(situation: &Situation) -> Vec<Check> {
     let findings = scenario(situation.clone()).drift().findings;
-    assert!(findings.iter().all(|finding| finding.check.severity() == Severity::Critical), "{findings:?}");
-    let mut checks: Vec<Check> = findings.iter().map(|finding| finding.check).collect();
+    assert!(findings.iter().all(|finding| finding.rule.severity() == Severity::Critical), "{findings:?}");
+    let mut checks: Vec<Check> = findings.iter().map(|finding| finding.rule).collect();
     checks.dedup();
     checks
 }
 
 fn refusing_rules(situation: Situation) -> Vec<String> {
-    let mut rules: Vec<String> = refusals(situation.apply(&[]).0).into_iter().map(|refusal| refusal.rule).collect();
+    let mut rules: Vec<String> =
+        refusals(situation.apply(&[]).0).into_iter().map(|refusal| refusal.rule.to_string()).collect();
     rules.dedup();
     rules
 }
@@ -33,7 +34,7 @@ fn with_option_written_back() -> Situation {
 
 #[test]
 fn an_option_that_the_running_version_rejects_is_critical_and_refused() {
-    assert_eq!(critical_checks(&with_option_written_back()), [Check::StartPermitted]);
+    assert_eq!(critical_checks(&with_option_written_back()), [Check::OptionsAtNextStart]);
     assert_eq!(refusing_rules(with_option_written_back()), ["option-removed"]);
 }
 
@@ -47,7 +48,7 @@ fn such_an_option_is_removed_if_the_spec_allows_rewrites() {
     assert_eq!(arguments.len(), 3);
     assert!(arguments.into_iter().flatten().all(|argument| !argument.contains("enable-v2")));
     let warning = plan.warnings.iter().find(|note| note.is(PlanRule::FileManaged)).unwrap();
-    assert!(warning.text.starts_with("Ansible manages") && warning.text.contains("enable-v2"), "{warning:?}");
+    assert!(warning.observed.starts_with("Ansible manages") && warning.observed.contains("enable-v2"), "{warning:?}");
 }
 
 #[test]
@@ -57,8 +58,8 @@ fn a_certificate_that_the_running_peers_reject_stops_every_pass() {
         host.vitals.peer_identity = Some(identity);
         host.vitals.rejected_by = vec![name("m2"), name("m3")];
     });
-    assert_eq!(critical_checks(&replaced), [Check::CertificateValid]);
-    assert_eq!(refusing_rules(replaced.to("3.6.18")), ["certificate-valid"]);
+    assert_eq!(critical_checks(&replaced), [Check::CaAtNextStart]);
+    assert_eq!(refusing_rules(replaced.to("3.6.18")), ["ca-at-next-start"]);
 }
 
 #[test]
@@ -71,8 +72,8 @@ fn a_proxy_that_cuts_a_member_off_is_refused_until_its_next_start_is_without_it(
             surroundings.next_proxies.set("HTTP_PROXY", if is_kept { "proxy:3128" } else { "" });
         })
     };
-    assert_eq!(critical_checks(&with_proxy(true)), [Check::StartPermitted]);
-    assert_eq!(refusing_rules(with_proxy(true).to("3.6.18")), ["next-start"]);
+    assert_eq!(critical_checks(&with_proxy(true)), [Check::ProxySparesPeers]);
+    assert_eq!(refusing_rules(with_proxy(true).to("3.6.18")), ["proxy-spares-peers"]);
     assert_eq!(with_proxy(false).to("3.6.18").apply(&[]).0.unwrap().member_actions().count(), 3);
 }
 

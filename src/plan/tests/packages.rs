@@ -45,7 +45,7 @@ fn changes(plan: &Plan) -> Vec<String> {
 fn one_warning_names_the_package_until_its_advice_is_followed() {
     let warnings = |manager, is_protected| -> Vec<String> {
         let plan = packaged(healthy("3.1.20").to("3.2.32"), manager, is_protected).plan().unwrap();
-        plan.warnings.into_iter().filter(|note| note.rule == "binary-of-package").map(|note| note.text).collect()
+        plan.warnings.into_iter().filter(|note| note.rule == "binary-of-package").map(|note| note.observed).collect()
     };
     for (manager, advice) in [
         (PackageManager::Dpkg, "`dpkg-divert --local --no-rename --add /usr/bin/etcd`"),
@@ -78,9 +78,9 @@ fn a_stopped_or_crash_looping_member_is_repaired_and_started() {
     for (situation, check) in [(stopped, Check::MemberRunning), (looping, Check::MemberAnswers)] {
         assert_eq!(changes(&situation.plan().unwrap()), ["repair m3 to 3.5.37", "start m3"]);
         let findings = crate::drift::tests::scenario(situation).drift().findings;
-        assert!(findings.iter().any(|finding| finding.check == check), "{findings:?}");
-        let binary = findings.iter().find(|finding| finding.check == Check::BinaryOnDisk).unwrap();
-        assert_eq!(binary.found, "the file is 3.4.23, which cannot start in a 3.5 cluster");
+        assert!(findings.iter().any(|finding| finding.rule == check), "{findings:?}");
+        let binary = findings.iter().find(|finding| finding.rule == Check::BinaryOnDisk).unwrap();
+        assert_eq!(binary.observed, "the file is 3.4.23, which cannot start in a 3.5 cluster");
     }
 }
 

@@ -44,7 +44,10 @@ fn check(plan: &Plan) -> Result<(), TestCaseError> {
             let goes_down = KNOWLEDGE.rung_down_from(from).is_some_and(|known| known.from == rung.to);
             prop_assert_eq!(goes_down && plan.kind != Kind::Rollback, plan.kind == Kind::Downgrade);
             prop_assert!(
-                from == rung.to || goes_down || KNOWLEDGE.next_minor(from) == Some(rung.to),
+                from == rung.to
+                    || goes_down
+                    || plan.kind == Kind::Rollback
+                    || KNOWLEDGE.next_minor(from) == Some(rung.to),
                 "a rung from {from} to {}",
                 rung.to
             );
@@ -174,7 +177,7 @@ proptest! {
             Err(refusals) => {
                 prop_assert!(!refusals.is_empty());
                 for refusal in &refusals {
-                    let words = [&refusal.seen, &refusal.must, &refusal.fix];
+                    let words = [&refusal.observed, &refusal.expected, &refusal.joined_fix().to_string()];
                     prop_assert!(words.iter().all(|words| !words.is_empty()), "{:?}", refusal);
                 }
                 prop_assert!(!refusals_text("prod", &refusals, Style::plain(100)).is_empty());
@@ -186,7 +189,7 @@ proptest! {
     fn the_same_input_gives_the_same_bytes(situation in situation()) {
         let bytes = |situation: &Situation| match situation.plan() {
             Ok(plan) => serde_json::to_string(&plan).unwrap(),
-            Err(refusals) => serde_json::to_string(&refusals).unwrap(),
+            Err(refusals) => crate::view::refusals_json("prod", &refusals).to_string(),
         };
         prop_assert_eq!(bytes(&situation), bytes(&situation.clone()));
     }

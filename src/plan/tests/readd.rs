@@ -86,8 +86,8 @@ fn old_default_ports_cause_a_warning() {
     let without = up().facts("m2", |facts| facts.options.retain(|option| option.name != "listen-client-urls"));
     let plan = without.plan().unwrap();
     let warned = plan.warnings.iter().find(|note| note.rule == "default-port-4001-gone").unwrap();
-    assert!(warned.text.contains("m2") || warned.member == Some(name("m2")), "{warned:?}");
-    assert!(up().plan().unwrap().warnings.iter().all(|note| !note.rule.starts_with("default-port")));
+    assert!(warned.observed.contains("m2") || warned.member == Some(name("m2")), "{warned:?}");
+    assert!(up().plan().unwrap().warnings.iter().all(|note| !note.rule.as_str().starts_with("default-port")));
 }
 
 #[test]

@@ -91,7 +91,7 @@ fn an_older_survivor_is_told_what_it_lacks() {
 fn unreachable_members_that_could_be_a_quorum_must_be_named() {
     let situation = healthy("3.5.37").managed().without_leader().unreachable("m2").unreachable("m3");
     let refusals = situation.recovery(&RecoveryRequest::default()).unwrap_err();
-    assert!(refusals[0].fix.contains("`quorate recover -lost=m2 -lost=m3`"), "{refusals:?}");
+    assert!(refusals[0].joined_fix().contains("`quorate recover -lost=m2 -lost=m3`"), "{refusals:?}");
     assert_eq!(situation.not_recovered(&lost(&["m2", "m9"])), "member-declared");
     let plan = situation.recovery(&lost(&["m2", "m3"])).unwrap();
     assert_eq!(outline(&plan), "stop m1, copy m1, force m1, backup m1");
@@ -204,7 +204,7 @@ fn an_older_log_is_not_chosen_without_evidence_against_the_newer() {
     slow.verdicts.insert(name("m2"), ProofVerdict::TimedOut);
     assert_eq!(all_down().not_recovered(&slow), "survivor-found");
     let forced = failing(&["m2"], RecoveryRequest { forced: Some(name("m2")), ..with_logs(&[(1, 80), (2, 90)]) });
-    assert!(all_down().recovery(&forced).unwrap_err()[0].fix.contains("`quorate recover -from=m1`"));
+    assert!(all_down().recovery(&forced).unwrap_err()[0].joined_fix().contains("`quorate recover -from=m1`"));
 }
 
 #[test]
@@ -231,7 +231,9 @@ fn data_that_was_moved_aside_is_used_only_if_no_member_has_any() {
         |request: RecoveryRequest| RecoveryRequest { retired: [(name("m3"), "run-7".to_owned())].into(), ..request };
     let from_m3 = |request: RecoveryRequest| RecoveryRequest { from: Some(name("m3")), ..retired(request) };
     let damaged = || failing(&["m1"], with_logs(&[(1, 90)]));
-    assert!(all_down().recovery(&retired(damaged())).unwrap_err()[0].fix.contains("`quorate recover -from=m3`"));
+    assert!(
+        all_down().recovery(&retired(damaged())).unwrap_err()[0].joined_fix().contains("`quorate recover -from=m3`")
+    );
     let plan = all_down().recovery(&from_m3(damaged())).unwrap();
     assert_eq!(outline(&plan), "move back m3");
     assert_eq!(plan.finished_by(), ["recover", "-from=m3"]);

@@ -41,7 +41,7 @@ fn a_pinned_patch_comes_before_a_newer_one_without_a_digest() {
 fn a_patch_that_is_defective_or_too_old_for_the_next_rung_is_not_used() {
     let refused = refusals(with_mirror(&["3.6.4", "3.6.10"], &["3.6.4"]).apply(&[]).0);
     assert!(refused.iter().all(|refusal| refusal.is(PlanRule::ReleaseAvailable)), "{refused:?}");
-    assert!(refused[0].must.contains("3.6.18"), "{refused:?}");
+    assert!(refused[0].expected.contains("3.6.18"), "{refused:?}");
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn a_later_stage_keeps_the_patch_that_was_approved() {
 #[test]
 fn a_plan_names_only_the_flaws_that_apply_and_that_it_fixes() {
     let notes = planned(healthy("3.6.8").to("3.6.15")).notes;
-    assert_eq!(Vec::from_iter(notes.iter().map(|note| note.text.as_str())), ["3.6.15 fixes snapshot-not-synced"]);
+    assert_eq!(Vec::from_iter(notes.iter().map(|note| note.observed.as_str())), ["3.6.15 fixes snapshot-not-synced"]);
     assert_eq!(planned(healthy("3.6.8")).notes, []);
 }
 
@@ -78,7 +78,9 @@ fn a_start_that_may_fail_is_refused_if_a_script_would_then_delete_the_data() {
 
 #[test]
 fn a_patch_that_can_lock_out_clients_is_announced_where_it_applies() {
-    let warned = |situation: Situation| Vec::from_iter(planned(situation).warnings.into_iter().map(|note| note.rule));
+    let warned = |situation: Situation| {
+        Vec::from_iter(planned(situation).warnings.into_iter().map(|note| note.rule.to_string()))
+    };
     let with_auth = |running, enabled| healthy(running).to("3.5.33").every_etcd(|etcd| etcd.auth_enabled = enabled);
     let login = "login-for-members-and-leases".to_owned();
     assert!(warned(with_auth("3.5.16", Some(true))).contains(&login));

@@ -201,7 +201,7 @@ fn a_new_member_cannot_have_tls_that_the_others_lack() {
     let situation = absent(healthy("3.5.37").managed(), "m3")
         .declared(|cluster| cluster.members[2].peer_url = Some("https://10.0.0.13:2380".to_owned()));
     let refusals = restore(situation, backup("3.5.37")).plan().unwrap_err();
-    assert!(refusals.iter().any(|refusal| refusal.fix.contains("the spec from before TLS")), "{refusals:?}");
+    assert!(refusals.iter().any(|refusal| refusal.joined_fix().contains("the spec from before TLS")), "{refusals:?}");
 }
 
 #[test]
@@ -261,7 +261,7 @@ fn foreign_backup_warning_has_no_revision_count() {
         let source = RestoreSource { cluster: cluster.parse().unwrap(), ..backup("3.2.32") };
         let plan = restore(situation, source).plan().unwrap();
         let note = plan.warnings.iter().find(|note| note.rule == "restore-loses-writes").unwrap();
-        note.text.clone()
+        note.observed.clone()
     };
     let foreign = lost(healthy("3.2.32"), "staging");
     assert_eq!(foreign, "all current data is replaced by the data of cluster staging");
@@ -531,7 +531,7 @@ fn kubernetes_snapshot(taken_on: &str, bump_revision: Option<u64>) -> RestoreSou
 }
 
 fn revision_warning(case: &RestoreCase) -> Option<String> {
-    case.plan().unwrap().warnings.into_iter().find(|note| note.rule == "revisions-go-back").map(|note| note.text)
+    case.plan().unwrap().warnings.into_iter().find(|note| note.rule == "revisions-go-back").map(|note| note.observed)
 }
 
 #[test]
@@ -567,10 +567,13 @@ fn a_bump_that_cannot_be_performed_is_refused() {
         refusals.into_iter().find(|refusal| refusal.rule == "bump-revision-supported").unwrap()
     };
     let too_old = refusal("3.4.23", backup("3.4.23"));
-    assert!(too_old.seen.contains("3.4.23 cannot bump") && too_old.fix.contains("3.4.27"), "{too_old:?}");
+    assert!(too_old.observed.contains("3.4.23 cannot bump") && too_old.joined_fix().contains("3.4.27"), "{too_old:?}");
     let has_v2 = refusal("3.5.37", with_v2("3.5.37"));
-    assert!(has_v2.fix.contains("backup export -out=snapshot.db") && has_v2.fix.contains("5eed5eed"), "{has_v2:?}");
-    assert!(refusal("2.2.5", with_v2("2.2.5")).seen.contains("only v2 keys"));
+    assert!(
+        has_v2.joined_fix().contains("backup export -out=snapshot.db") && has_v2.joined_fix().contains("5eed5eed"),
+        "{has_v2:?}"
+    );
+    assert!(refusal("2.2.5", with_v2("2.2.5")).observed.contains("only v2 keys"));
 }
 
 #[test]

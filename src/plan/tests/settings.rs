@@ -209,7 +209,7 @@ fn unserved_v2_keys_are_refused_or_served_again_and_deleted() {
     };
     assert!(serves(step_of(&plan, "m1"), "true"));
     assert!(
-        plan.warnings.iter().any(|note| note.text.starts_with("the members' data contains 40 v2 keys (\"/a\"")),
+        plan.warnings.iter().any(|note| note.observed.starts_with("the members' data contains 40 v2 keys (\"/a\"")),
         "{:?}",
         plan.warnings
     );
@@ -463,7 +463,7 @@ fn advice_for_a_config_file_names_the_section() {
     );
     let warnings = in_file(misplaced).plan().unwrap().warnings;
     let output = "expects `client-cert-auth: true` under client-transport-security";
-    assert!(warnings.iter().any(|note| note.text.ends_with(output)), "{warnings:?}");
+    assert!(warnings.iter().any(|note| note.observed.ends_with(output)), "{warnings:?}");
     in_file("auto-compaction-retention:\nclient-transport-security:\n  ca-file: null\n").plan().unwrap();
 }
 

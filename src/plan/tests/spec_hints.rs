@@ -11,7 +11,7 @@ const DELETE: &str = "v2_content = \"delete\"";
 
 /// Returns the hints of all refusals, or an empty string if there is a plan.
 fn advice(situation: &Situation) -> String {
-    situation.plan().err().unwrap_or_default().iter().map(|refusal| format!("{}\n", refusal.fix)).collect()
+    situation.plan().err().unwrap_or_default().iter().map(|refusal| format!("{}\n", refusal.joined_fix())).collect()
 }
 
 fn with_unknown_files(situation: Situation) -> Situation {

@@ -277,7 +277,7 @@ fn settings_that_undo_a_stage_are_refused() {
 fn members_that_disagree_about_tls_differ_from_a_silent_spec() {
     let half = || editable("3.6.18", 3).at_tls(1, Tls::BesideHttp);
     let refusals = refusals(half().apply(&[]).0);
-    assert!(refusals[0].seen.starts_with("m1 uses HTTP for peers, and HTTP and HTTPS"), "{refusals:?}");
+    assert!(refusals[0].observed.starts_with("m1 uses HTTP for peers, and HTTP and HTTPS"), "{refusals:?}");
 
     let (plan, _) =
         half().declared(|cluster| cluster.rollout.settings = crate::spec::model::SettingsPolicy::Keep).applied();
@@ -313,7 +313,7 @@ fn a_repair_warns_of_a_member_that_it_leaves_down() {
         .facts("m2", |facts| facts.data_dir.has_member = false);
     let (plan, _) = situation.applied();
     assert_eq!(plan.subject(), StageSubject::MemberList);
-    assert!(plan.warnings.iter().any(|note| note.text.contains("would be refused")), "{:?}", plan.warnings);
+    assert!(plan.warnings.iter().any(|note| note.observed.contains("would be refused")), "{:?}", plan.warnings);
 }
 
 #[test]

@@ -201,8 +201,11 @@ fn a_warning_passes_unattended_only_if_it_is_listed() {
         let plan = crate::plan::model::Plan { warnings: vec![warning], ..crate::view::testing::fixtures::upgrade() };
         refuse_unread(&plan).is_ok()
     };
-    assert!(with_warning(Note::new(PlanRule::OddVoters, "")));
-    assert!(!with_warning(Note::new(PlanRule::NextStart, "")));
-    assert!(!with_warning(Note { rule: "of-a-later-release".to_owned(), ..Note::new(PlanRule::OddVoters, "") }));
-    assert!(with_warning(Note { member: Some(name("untouched")), ..Note::new(PlanRule::NextStart, "") }));
+    assert!(with_warning(Note::of(PlanRule::OddVoters, "")));
+    assert!(!with_warning(Note::of(PlanRule::NextStart, "")));
+    assert!(!with_warning(Note {
+        rule: crate::units::RuleId::named("of-a-later-release"),
+        ..Note::of(PlanRule::OddVoters, "")
+    }));
+    assert!(with_warning(Note { member: Some(name("untouched")), ..Note::of(PlanRule::NextStart, "") }));
 }

@@ -196,7 +196,7 @@ fn check_pair(kind: ChangeKind, way: WayBack) -> Result<(), String> {
         Ok(_) if must_be_refused => return Err("it is not refused".to_owned()),
         Ok(plan) => plan,
         // That way is among the pairs too.
-        Err(refusals) if must_be_refused && refusals.iter().all(|it| it.fix.contains("quorate restore")) => {
+        Err(refusals) if must_be_refused && refusals.iter().all(|it| it.joined_fix().contains("quorate restore")) => {
             return Ok(());
         }
         Err(refusals) => return Err(refusals_text("prod", &refusals, Style::plain(120))),
@@ -285,7 +285,7 @@ fn an_argument_that_the_old_version_lacks_is_refused() {
     for way in [WayBack::Points, WayBack::Restore] {
         let refusals = go_back(way, &situation).unwrap_err();
         assert!(
-            refusals.iter().all(|it| it.is(PlanRule::GoesBack) && it.seen.contains("discovery-token")),
+            refusals.iter().all(|it| it.is(PlanRule::GoesBack) && it.observed.contains("discovery-token")),
             "{refusals:?}"
         );
     }
@@ -318,6 +318,6 @@ fn rollback_points_bump_the_revision_of_kubernetes() {
         (unbumped, "API servers"),
     ] {
         assert_eq!(plan.revision_bump(), None);
-        assert!(plan.warnings.iter().any(|note| note.is(PlanRule::RevisionsGoBack) && note.text.contains(advice)));
+        assert!(plan.warnings.iter().any(|note| note.is(PlanRule::RevisionsGoBack) && note.observed.contains(advice)));
     }
 }

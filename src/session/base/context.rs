@@ -201,15 +201,16 @@ pub(crate) fn check_declared(dir: &Path, inputs: &Inputs, name: &str) -> Result<
     }
     let declared: Vec<ClusterName> = found.names.iter().filter_map(|name| name.parse().ok()).collect();
     let mut each = alternatives(name).into_iter();
-    each.try_for_each(|one| choose_cluster(&declared, Some(one)).map(drop)).map_err(SessionError::Cluster)
+    each.try_for_each(|one| choose_cluster(&declared, Some(one)).map(drop))
+        .map_err(|why| SessionError::Cluster(why.into()))
 }
 
 pub(in crate::session) fn take_cluster(clusters: Vec<Cluster>, wanted: Option<&str>) -> Result<Cluster, SessionError> {
     let names: Vec<ClusterName> = clusters.iter().map(|cluster| cluster.name.clone()).collect();
-    let chosen = choose_cluster(&names, wanted).map_err(SessionError::Cluster)?;
+    let chosen = choose_cluster(&names, wanted).map_err(|why| SessionError::Cluster(why.into()))?;
     let found = clusters.into_iter().find(|cluster| &cluster.name == chosen);
     // Always found, because the name came from this list.
-    found.ok_or_else(|| SessionError::Cluster("the spec declares no cluster".to_owned()))
+    found.ok_or_else(|| SessionError::Cluster("the spec declares no cluster".into()))
 }
 
 pub(in crate::session) const ETCD_DEADLINE: Span = Span::from_secs(5);

@@ -1,7 +1,5 @@
 //! The errors that a session can return.
 
-use std::collections::BTreeSet;
-
 use super::rules::CommandRule;
 use crate::backup::BackupError;
 use crate::etcd::EtcdError;
@@ -13,9 +11,7 @@ use crate::plan::model::Refusal;
 use crate::runtime::RuntimeError;
 use crate::spec::Diagnostics;
 use crate::state::StateError;
-use crate::units::{
-    ClusterName, ConstFix, Fix, Hinted, MemberName, Problem, TypedFixes, const_fix, fix, mention, quorate,
-};
+use crate::units::{ClusterName, ConstFix, Fix, Hinted, MemberName, Problem, const_fix, fix, mention, quorate};
 
 #[derive(Debug, thiserror::Error)]
 pub enum SessionError {
@@ -28,7 +24,7 @@ pub enum SessionError {
     Stale(Vec<String>),
     /// The spec has no matching cluster, or the choice is ambiguous.
     #[error("{0}")]
-    Cluster(String),
+    Cluster(Problem),
     #[error(transparent)]
     State(#[from] StateError),
     #[error(transparent)]
@@ -39,20 +35,20 @@ pub enum SessionError {
     #[error(transparent)]
     Execute(#[from] ExecuteError),
     /// No host could be observed.
-    #[error("cannot check any host of cluster {cluster}: {}", .why.join("; "))]
-    NothingSeen { cluster: ClusterName, why: Vec<String> },
+    #[error("cannot check any host of cluster {cluster}: {why}")]
+    NothingSeen { cluster: ClusterName, why: Problem },
     #[error(transparent)]
     Import(#[from] Obstacles),
     #[error("cannot write to the temporary directory: {reason}")]
     Scratch { reason: std::io::Error },
     #[error("{member}: {why}")]
-    NotConnected { member: MemberName, why: String },
+    NotConnected { member: MemberName, why: Problem },
     #[error("cannot query {member}: {why}")]
-    NoClient { member: MemberName, why: String },
+    NoClient { member: MemberName, why: Problem },
     #[error("the release needed to take or test the backup is not available: {}", .missing.join("; "))]
     NoTools { missing: Vec<String> },
-    #[error("the backup failed: {reason}")]
-    BackupFailed { reason: String, todo: Vec<String>, typed: TypedFixes },
+    #[error("the backup failed: {0}")]
+    BackupFailed(Problem),
     #[error("interrupted by {signal}; no backup was kept")]
     BackupStopped { signal: String },
     #[error("the run ended without a backup")]
@@ -66,20 +62,10 @@ pub enum SessionError {
     #[error("{host} is locked by another run ({path}): {holder}")]
     HostLocked { host: String, path: String, holder: String },
     /// Some hosts cannot be locked, or their lock was lost.
-    #[error("cannot lock all hosts: {}", .missing.join("; "))]
-    HostsNotLocked { missing: Vec<String> },
+    #[error("cannot lock all hosts: {0}")]
+    HostsNotLocked(Problem),
     #[error("this is a bug in quorate: a run tried to start without the state lock")]
     NotLocked,
-    /// Another error, with the hints of its cause, which that error holds only as text.
-    #[error("{error}")]
-    WithHints { error: Box<SessionError>, hints: Vec<String>, typed: TypedFixes },
-}
-
-/// An error message for the user, with at least one hint.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Explanation {
-    pub seen: String,
-    pub todo: Vec<String>,
 }
 
 impl Hinted for SessionError {
@@ -90,34 +76,21 @@ impl Hinted for SessionError {
             Self::Execute(error) => error.fixes(),
             Self::Import(error) => error.fixes(),
             Self::Backup(error) | Self::NotRestorable(error) => error.fixes(),
-            Self::BackupFailed { todo: hints, typed, .. } | Self::WithHints { hints, typed, .. } => typed.of(hints),
+            Self::Cluster(why)
+            | Self::NothingSeen { why, .. }
+            | Self::NotConnected { why, .. }
+            | Self::NoClient { why, .. }
+            | Self::BackupFailed(why)
+            | Self::HostsNotLocked(why) => why.fixes.clone(),
             _ => Vec::new(),
         }
     }
 }
 
 impl SessionError {
-    /// Builds an error from the messages of its causes, and keeps their hints.
-    pub(in crate::session) fn from_causes(causes: &[Problem], error: impl FnOnce(Vec<String>) -> Self) -> Self {
-        let error = error(causes.iter().map(|cause| cause.observed.clone()).collect());
-        let mut known = BTreeSet::new();
-        let fixes: Vec<Fix> =
-            causes.iter().flat_map(|cause| &cause.fixes).filter(|fix| known.insert(fix.to_string())).cloned().collect();
-        if fixes.is_empty() {
-            return error;
-        }
-        Self::WithHints { error: Box::new(error), hints: Fix::texts(&fixes), typed: TypedFixes(fixes) }
-    }
-
-    /// Returns the message with the error's own hints, or otherwise with the default hint for its kind.
-    pub fn explain(&self) -> Explanation {
-        let problem = self.explained();
-        Explanation { seen: problem.observed, todo: Fix::texts(&problem.fixes) }
-    }
-
+    /// Returns the message with the error's own fixes, or otherwise with the default one for its kind.
     pub(crate) fn explained(&self) -> Problem {
-        let problem = self.problem();
-        if problem.fixes.is_empty() { problem.fix(self.advice()) } else { problem }
+        self.problem().or_fix(|| self.advice())
     }
 
     /// Returns the rule that `explain` describes. Spec errors and refusals carry their own rules, so they return
@@ -166,7 +139,7 @@ impl SessionError {
                 )
             }
             Self::NoTools { .. } => fix!("check the `release` blocks, or put the release where one of them points"),
-            Self::BackupFailed { .. } => {
+            Self::BackupFailed(_) => {
                 fix!("fix the problem that the check reports, then run ", quorate!("backup"), " again")
             }
             Self::BackupStopped { .. } => fix!("run ", quorate!("backup"), " again"),
@@ -178,10 +151,9 @@ impl SessionError {
                      connection closes, even after kill -9"
                 )
             }
-            Self::HostsNotLocked { .. } => {
+            Self::HostsNotLocked(_) => {
                 fix!("check that every host is reachable and its lock can be created, then try again")
             }
-            Self::WithHints { error, .. } => error.advice(),
             Self::NotLocked => fix!("report the bug, with the command that you ran"),
             Self::BackupMissing => fix!("check the run's journal under runs/ in the state directory, then try again"),
         }
@@ -190,7 +162,7 @@ impl SessionError {
 
 /// Only a fallback, because state errors carry their own hints.
 fn state_hint(_: &StateError) -> Fix {
-    Fix::from(REPLAN_HINT)
+    Fix::from(REPLAN_HINT())
 }
 
 fn execute_hint(error: &ExecuteError) -> Fix {
@@ -290,7 +262,7 @@ fn runtime_hint(error: &RuntimeError) -> Fix {
     match error {
         RuntimeError::Host(error) => host_hint(error),
         RuntimeError::Refused { refusal, .. } => Fix::from(refusal.fix()),
-        RuntimeError::Answer { .. } => Fix::from(REPLAN_HINT),
+        RuntimeError::Answer { .. } => Fix::from(REPLAN_HINT()),
         RuntimeError::Value { .. } => fix!("fix the value in the spec"),
         RuntimeError::Template { .. } => fix!("fix the template, or remove it to use the built-in one"),
     }
@@ -383,7 +355,7 @@ mod tests {
             SessionError::Spec(Diagnostics(Vec::new())),
             SessionError::Refused(Vec::new()),
             SessionError::Stale(vec!["m1: version was 3.1.20, is 3.2.32".to_owned()]),
-            SessionError::Cluster("the spec declares no cluster".to_owned()),
+            SessionError::Cluster("the spec declares no cluster".into()),
             SessionError::State(StateError::Io {
                 path: "/x".into(),
                 action: "cannot be written",
@@ -402,13 +374,13 @@ mod tests {
             SessionError::NotRestorable(BackupError::Archive { problem: "torn".to_owned() }),
             SessionError::NotRestorable(BackupError::Damaged { path: "/x".into(), reason: "truncated".to_owned() }),
             SessionError::NotRestorable(BackupError::File { path: "/x".into(), reason: "not found".to_owned() }),
-            SessionError::NothingSeen { cluster: "prod".parse().unwrap(), why: vec!["m1: no route".to_owned()] },
+            SessionError::NothingSeen { cluster: "prod".parse().unwrap(), why: "m1: no route".into() },
             SessionError::Import(Obstacles::one("m1: no route".to_owned())),
             SessionError::Scratch { reason: io() },
-            SessionError::NotConnected { member: member(), why: "no route".to_owned() },
-            SessionError::NoClient { member: member(), why: "not checked".to_owned() },
+            SessionError::NotConnected { member: member(), why: "no route".into() },
+            SessionError::NoClient { member: member(), why: "not checked".into() },
             SessionError::NoTools { missing: vec!["404".to_owned()] },
-            SessionError::BackupFailed { reason: "it differs".to_owned(), todo: Vec::new(), typed: Default::default() },
+            SessionError::BackupFailed("it differs".into()),
             SessionError::BackupStopped { signal: "SIGINT".to_owned() },
             SessionError::BackupMissing,
         ]
@@ -417,7 +389,8 @@ mod tests {
     #[test]
     fn every_error_has_a_message_and_a_hint() {
         for error in one_of_each() {
-            let Explanation { seen, todo } = error.explain();
+            let Problem { observed: seen, fixes, .. } = error.explained();
+            let todo: Vec<String> = fixes.iter().map(Fix::to_string).collect();
             assert!(!seen.is_empty() && !seen.contains("do:"), "{error:?}: {seen}");
             assert!(!todo.is_empty() && todo.iter().all(|what| what.len() > 5 && !what.contains('\n')), "{todo:?}");
         }
@@ -434,15 +407,9 @@ mod tests {
 
     #[test]
     fn an_error_keeps_its_own_hints() {
-        let advice = vec!["start the host".to_owned(), "or use another".to_owned()];
-        let error = SessionError::from_causes(&[Problem::observed("no route".to_owned()).fixes(advice)], |why| {
-            SessionError::NotConnected { member: "m1".parse().unwrap(), why: why.concat() }
-        });
+        let why = Problem::observed("no route").fixes(["start the host", "or use another"]);
+        let error = SessionError::NotConnected { member: "m1".parse().unwrap(), why: why.clone() };
         assert_eq!(error.rule(), Some(CommandRule::MemberReached));
-        let expected = Explanation {
-            seen: "m1: no route".to_owned(),
-            todo: vec!["start the host".to_owned(), "or use another".to_owned()],
-        };
-        assert_eq!(error.explain(), expected);
+        assert_eq!(error.explained(), why.context("m1"));
     }
 }

@@ -47,7 +47,7 @@ rules! {
         "Quorate never substitutes a different one.",
         ["Run ", quorate!("runs"), " or ", quorate!("backup", "list"), " to see the IDs."];
     ImportClear: "import-clear",
-        "All hosts given to an import must be reachable, and belong to one cluster.",
+        "All hosts given to an import must be reachable, and belong to one cluster that the spec does not declare yet.",
         "If the hosts contradict each other, the generated spec would be a guess.",
         "Fix the reported problem, or specify the hosts, the unit (-unit) and the account (-user, -sudo).";
     JournalSound: "journal-sound",
@@ -73,6 +73,10 @@ rules! {
         "After a crash, the pending work is not done. The journal records any work that was started.",
         ["Run ", quorate!("plan"),
          " to check the cluster and see the remaining work. Then report the bug, with the error message."];
+    RehearsalFinished: "rehearsal-finished",
+        "A rehearsal must set up its clone, with certificates of its own, and run to its end.",
+        "An unfinished rehearsal says nothing about the change.",
+        ["Fix the reported problem, and run ", quorate!("rehearse"), " again. The cluster was not changed."];
     ReleaseAtHand: "release-at-hand",
         "The release whose tools take, test or restore a backup must be available and match its digest.",
         "A backup that cannot be tested is not known to be usable.",
@@ -115,13 +119,12 @@ rules! {
 pub(in crate::session) fn rule_for(error: &SessionError) -> Option<CommandRule> {
     Some(match error {
         SessionError::Spec(_) | SessionError::Refused(_) => return None,
-        SessionError::WithHints { error, .. } => return rule_for(error),
         SessionError::Stale(_) => CommandRule::SavedPlanHolds,
         SessionError::Cluster(_) => CommandRule::ClusterChosen,
         SessionError::State(error) | SessionError::Execute(ExecuteError::State(error)) => state_rule(error),
         SessionError::Knowledge(_) | SessionError::Template(_) => CommandRule::ModulesSound,
         SessionError::Execute(ExecuteError::Backup(_))
-        | SessionError::BackupFailed { .. }
+        | SessionError::BackupFailed(_)
         | SessionError::BackupStopped { .. }
         | SessionError::BackupMissing
         | SessionError::Backup(_) => CommandRule::BackupProven,
@@ -132,7 +135,7 @@ pub(in crate::session) fn rule_for(error: &SessionError) -> Option<CommandRule> 
         SessionError::NotConnected { .. } | SessionError::NoClient { .. } => CommandRule::MemberReached,
         SessionError::NoTools { .. } => CommandRule::ReleaseAtHand,
         SessionError::NotRestorable(_) => CommandRule::BackupRestorable,
-        SessionError::HostLocked { .. } | SessionError::HostsNotLocked { .. } => CommandRule::HostLock,
+        SessionError::HostLocked { .. } | SessionError::HostsNotLocked(_) => CommandRule::HostLock,
         SessionError::NotLocked => CommandRule::StateLock,
     })
 }

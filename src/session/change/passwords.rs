@@ -31,11 +31,8 @@ impl Session {
             // Authentication is disabled.
             Err(EtcdError::Refused { .. }) => return,
             Err(error) => {
-                let text = format!(
-                    "cannot check whether all users still have their passwords: {error}",
-                    error = error.with_inline_hints()
-                );
-                return events(Event::Notice { text });
+                let text = error.problem().context("cannot check whether all users still have their passwords");
+                return events(Event::notice(text));
             }
         };
         let checked = &users[..users.len().min(MAX_USERS)];
@@ -54,14 +51,14 @@ impl Session {
                 crate::spec::quoted(&user),
                 members.join(", ")
             );
-            events(Event::Notice { text });
+            events(Event::notice(text));
         }
         if users.len() > checked.len() {
             let text = format!(
                 "the cluster has {} users, and the passwords of only the first {MAX_USERS} were checked",
                 users.len()
             );
-            events(Event::Notice { text });
+            events(Event::notice(text));
         }
     }
 

@@ -29,16 +29,13 @@ impl Session {
         let holder = self.lock.as_ref().map(|lock| lock.holder.line()).unwrap_or_default();
         if let Some(Err(error)) = backup.map(|backup| self.repository_of(backup)?.begin_restore(backup, &holder)) {
             // Not fatal: a user who cannot write to the directory cannot prune it either.
-            events(Event::Notice {
-                text: format!("cannot mark the backup as being restored: {error}", error = error.with_inline_hints()),
-            });
+            events(Event::notice(error.problem().context("cannot mark the backup as being restored")));
         }
         let ran = self.execute(plan, live, stop, events).await?;
         if ran.ending == Ending::Succeeded {
             // Cleanup errors do not fail the restore.
             let report = |error: &dyn Hinted| {
-                let error = error.with_inline_hints();
-                events(Event::Notice { text: format!("cannot remove the restore's leftover files: {error}") });
+                events(Event::notice(error.problem().context("cannot remove the restore's leftover files")));
             };
             if let Err(error) = packed_set::forget(&restore.packed_dir) {
                 report(&error);
@@ -77,7 +74,7 @@ impl Session {
         if ran.ending == Ending::Succeeded
             && let Err(error) = from_history.file.remove()
         {
-            events(Event::Notice { text: format!("cannot remove the restore's copy of the keys: {error}") });
+            events(Event::notice(format!("cannot remove the restore's copy of the keys: {error}")));
         }
         Ok(ran)
     }

@@ -49,9 +49,7 @@ impl Session {
         self.report_timers(events);
         let lock = self.lock.as_ref().ok_or(SessionError::NotLocked)?;
         if !live.locks.missing.is_empty() {
-            return Err(SessionError::from_causes(&live.locks.missing, |missing| SessionError::HostsNotLocked {
-                missing,
-            }));
+            return Err(SessionError::HostsNotLocked(Problem::merge(&live.locks.missing)));
         }
         // Do this before creating the run, so that a failure to start leaves no record.
         let mut world = self.world(plan, live)?;
@@ -296,8 +294,7 @@ impl Session {
         let host = match live.hosts.get(name) {
             Some(Ok(host)) => host.clone(),
             Some(Err(why)) => {
-                let error = |why: Vec<String>| SessionError::NotConnected { member: name.clone(), why: why.concat() };
-                return Err(SessionError::from_causes(&[why.problem()], error));
+                return Err(SessionError::NotConnected { member: name.clone(), why: why.clone().under(()) });
             }
             None => return Err(ExecuteError::UnknownMember { member: name.clone() }.into()),
         };
@@ -341,8 +338,7 @@ pub(in crate::session) fn client(live: &Live, name: &MemberName) -> Result<Clien
         let view = live.observation.inventory.member(name);
         let seen = view.and_then(|view| view.etcd.why()).unwrap_or("not observed").to_owned();
         let advice = view.map(|view| view.failure.hints.clone()).unwrap_or_default();
-        let error = |why: Vec<String>| SessionError::NoClient { member: name.clone(), why: why.concat() };
-        SessionError::from_causes(&[Problem::observed(seen).fixes(advice)], error)
+        SessionError::NoClient { member: name.clone(), why: Problem::observed(seen).fixes(advice) }
     })
 }
 

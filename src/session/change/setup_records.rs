@@ -14,7 +14,7 @@ use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::observation::observe::Live;
 use crate::session::stored::origin::doubts_about;
-use crate::units::{Hinted, Timestamp, quorate};
+use crate::units::{Hinted, Problem, Timestamp, fix, quorate};
 
 /// How many backups are asked for a member or a version that the newer ones do not record.
 const MAX_BACKUPS_READ: usize = 20;
@@ -36,12 +36,11 @@ impl Session {
         match stored {
             Ok(()) => self.note_setup_change(None),
             Err(problem) => {
-                let text = format!(
-                    "the store has no record of the members' new files, which a rebuild needs, until you run {}: {}",
-                    quorate!("backup"),
-                    problem.observed
-                );
-                events(Event::Notice { text });
+                let text = Problem::observed(format!(
+                    "the store has no record of the members' new files, which a rebuild needs: {problem}"
+                ))
+                .fix(fix!("Run ", quorate!("backup")));
+                events(Event::notice(text));
             }
         }
     }

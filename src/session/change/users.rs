@@ -10,7 +10,7 @@ use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::planning::plan::Planned;
 use crate::spec::model::Toggle;
-use crate::units::quorate;
+use crate::units::{Problem, fix, quorate};
 
 impl Session {
     /// The approval of `finished` covers this, because that plan has announced it.
@@ -27,11 +27,9 @@ impl Session {
         // The data is back in any case. Quorate's own password may have gone back with it.
         let plan_or_warn = async |events: Events<'_>| {
             Ok(self.plan_declared_users(events).await.unwrap_or_else(|_| {
-                let text = format!(
-                    "the users and roles are still those of the older data. {} says why, and sets the declared ones",
-                    quorate!("apply")
-                );
-                events(Event::Notice { text });
+                let text = Problem::observed("the users and roles are still those of the older data")
+                    .fix(fix!(quorate!("apply"), " says why, and sets the declared ones"));
+                events(Event::notice(text));
                 None
             }))
         };

@@ -14,7 +14,7 @@ use crate::plan::model::Plan;
 use crate::plan::preconditions::identity::Intent;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
-use crate::units::{Bytes, ClusterName, MemberName, Revision, Timestamp, Version, quorate};
+use crate::units::{Bytes, ClusterName, MemberName, Problem, Revision, Timestamp, Version, fix, quorate};
 
 /// A summary of a backup's manifest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -45,9 +45,9 @@ impl Session {
         let plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
         let plan = plan.ok_or_else(|| SessionError::NoTools { missing: live.missing_releases() })?;
         if let Some((recorded, loss)) = live.observation.inventory.identity.as_ref().and_then(|found| found.loss()) {
-            let text =
-                format!("the cluster has lost data: {}. See {}", describe_loss(recorded, loss), quorate!("status"));
-            events(Event::Notice { text });
+            let text = Problem::observed(format!("the cluster has lost data: {}", describe_loss(recorded, loss)))
+                .fix(fix!("See ", quorate!("status")));
+            events(Event::notice(text));
         }
         let taken = Mutex::new(None);
         let watch = |event: Event| {
@@ -65,12 +65,14 @@ impl Session {
             && let Some(client) = live.observation.clients.get(&backup.member)
             && let Err(problem) = change_log::add_base(&self.cluster, &self.change_log(), client, backup).await
         {
-            events(Event::Notice { text: format!("the backup is not a base of the change log: {}", problem.observed) });
+            events(Event::notice(format!("the backup is not a base of the change log: {}", problem.observed)));
         }
         live.close().await;
         match (ran?.ending, taken) {
             (Ending::Succeeded, Some(summary)) => Ok(summary),
-            (Ending::Failed { reason, todo, typed, .. }, _) => Err(SessionError::BackupFailed { reason, todo, typed }),
+            (Ending::Failed { reason, todo, .. }, _) => {
+                Err(SessionError::BackupFailed(crate::units::Problem::observed(reason).fixes(todo)))
+            }
             (Ending::Interrupted { signal }, _) => Err(SessionError::BackupStopped { signal }),
             _ => Err(SessionError::BackupMissing),
         }

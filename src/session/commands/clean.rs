@@ -20,7 +20,7 @@ use crate::session::base::error::SessionError;
 use crate::session::observation::observe::{Live, Scope};
 use crate::session::stored::records::needed_runs_of;
 use crate::spec::model::{Cluster, Toggle};
-use crate::units::{Bytes, Hinted, MemberName, Version};
+use crate::units::{Bytes, Hinted, MemberName, Problem, Version};
 
 /// The location of a leftover.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,7 +43,7 @@ pub struct FoundLeftover {
 pub struct Cleaning {
     pub found: Vec<FoundLeftover>,
     /// The hosts that could not be checked, and why.
-    pub unseen: Vec<String>,
+    pub unseen: Vec<Problem>,
     live: Live,
     sites: Vec<SearchedSite>,
 }
@@ -62,7 +62,7 @@ pub struct Cleaned {
     pub gone: Vec<(Place, String)>,
     pub size: Bytes,
     /// One message for each item that could not be removed.
-    pub left: Vec<String>,
+    pub left: Vec<Problem>,
 }
 
 impl Session {
@@ -71,7 +71,7 @@ impl Session {
         self.check_supports(HostCommand::Clean)?;
         let live = self.observe_hosts(Scope::Present, Toggle::Off).await?;
         self.require_identity(&live, live.intent)?;
-        let mut unseen = live.locks.missing.iter().map(ToString::to_string).collect::<Vec<_>>();
+        let mut unseen = live.locks.missing.clone();
         let mut sites = Vec::new();
         let survey = Survey::from_inventory(&live.observation.inventory);
         for member in &self.cluster.members {
@@ -88,7 +88,7 @@ impl Session {
                         });
                     }
                 }
-                Some(Err(error)) => unseen.push(format!("{}: {}", member.name, error.problem())),
+                Some(Err(error)) => unseen.push(error.clone().under(()).context(&member.name)),
                 None => {}
             }
         }
@@ -109,7 +109,7 @@ impl Session {
                         }
                     }
                 }
-                Err(error) => unseen.push(format!("{name}: {error}", error = error.with_inline_hints())),
+                Err(error) => unseen.push(error.problem().context(name)),
             }
         }
         let may_be_restoring = !unseen.is_empty() || listed.iter().any(|(_, _, left)| left.kind == LeftoverKind::Note);
@@ -211,7 +211,7 @@ impl Session {
     /// Removes the leftovers that are not needed.
     pub async fn clean(&self, cleaning: &Cleaning) -> Result<Cleaned, SessionError> {
         let locks = &cleaning.live.locks;
-        locks.held.check().await.map_err(|lost| SessionError::HostsNotLocked { missing: vec![lost] })?;
+        locks.held.check().await.map_err(|lost| SessionError::HostsNotLocked(lost.into()))?;
         let store = self.cluster.runtime.store();
         let mut cleaned = Cleaned::default();
         for found in cleaning.removable().filter(|found| found.place == Place::Controller) {
@@ -236,9 +236,9 @@ impl Session {
                     for found in for_member().filter(|found| removed.gone.contains(&found.path)) {
                         cleaned.record_removed(found);
                     }
-                    cleaned.left.extend(removed.kept.into_iter().map(|why| format!("{name}: {why}")));
+                    cleaned.left.extend(removed.kept.into_iter().map(|why| Problem::observed(why).context(name)));
                 }
-                Err(error) => cleaned.left.push(format!("{name}: {error}", error = error.with_inline_hints())),
+                Err(error) => cleaned.left.push(error.problem().context(name)),
             }
         }
         Ok(cleaned)
@@ -277,13 +277,13 @@ fn kind_label(kind: &LeftoverKind) -> &'static str {
     }
 }
 
-fn remove_local(path: &Path, kind: &str) -> Result<(), String> {
+fn remove_local(path: &Path, kind: &str) -> Result<(), Problem> {
     if kind == "scratch" {
         let removed =
             if path.is_dir() && !path.is_symlink() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
-        return removed.map_err(|error| format!("{}: {error}", path.display()));
+        return removed.map_err(|error| Problem::observed(format!("{}: {error}", path.display())));
     }
-    backup::remove_orphan(path).map_err(|error| error.with_inline_hints())
+    backup::remove_orphan(path).map_err(|error| error.problem())
 }
 
 /// Returns the total size of the files under a path. Unreadable entries count as zero.

@@ -25,7 +25,7 @@ use crate::session::stored::records::changing_runs;
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Connection, Toggle};
 use crate::state::StoredRun;
-use crate::units::{Fix, Hinted, MemberName, Problem, Span, Timestamp};
+use crate::units::{Hinted, MemberName, Problem, Span, Timestamp};
 
 /// Long enough for an election, or a member's shutdown, to finish.
 pub(in crate::session) const RECHECK_DELAY: Duration = Duration::from_secs(2);
@@ -53,7 +53,7 @@ struct Found {
 pub(in crate::session) fn reason(error: SessionError) -> String {
     match error {
         SessionError::Refused(refusals) => {
-            refusals.into_iter().map(|refusal| refusal.seen).collect::<Vec<_>>().join("; ")
+            refusals.into_iter().map(|refusal| refusal.observed).collect::<Vec<_>>().join("; ")
         }
         error => error.problem().observed,
     }
@@ -187,8 +187,7 @@ impl Session {
         let may_have_timed_out = drift.is_none() && !drift.is_clear() && since.elapsed() > self.etcd_timeout.duration();
         let lacks_hash =
             drift.is_none() && drift.unknown().all(|result| result.check == Check::DataEqual) && !drift.is_clear();
-        if !lacks_hash && !may_have_timed_out && !drift.findings.iter().any(|finding| finding.check.may_be_transient())
-        {
+        if !lacks_hash && !may_have_timed_out && !drift.findings.iter().any(|finding| finding.rule.may_be_transient()) {
             return Ok(drift);
         }
         self.drift_of(&self.observe_until_settled(found, Depth::Spec).await?).await
@@ -255,18 +254,18 @@ impl Session {
     }
 
     pub(in crate::session) fn nothing_observed_error(&self, inventory: &Inventory) -> SessionError {
-        // Strip each member's hints, because the error gives one hint for all of them.
-        let why = members_by_reason(inventory).into_iter().map(|(why, names)| format!("{}: {why}", names.join(", ")));
-        let error = |why| SessionError::NothingSeen { cluster: self.cluster.name.clone(), why };
-        if self.cluster.runtime.has_hosts() {
-            return error(why.collect());
+        let reasons =
+            members_by_reason(inventory).into_iter().map(|(why, names)| format!("{}: {why}", names.join(", ")));
+        // With hosts, the error gives one fix for all members.
+        let mut fixes = Vec::new();
+        if !self.cluster.runtime.has_hosts() {
+            fixes = Survey::from_inventory(inventory).failure_hints();
         }
-        let mut advice = Survey::from_inventory(inventory).failure_hints();
         if self.cluster.runtime.best_access() == MemberAccess::EtcdApi {
-            advice.push("check that the members run, and that their client URLs can be reached".to_owned());
+            fixes.push("check that the members run, and that their client URLs can be reached".into());
         }
-        let causes: Vec<_> = why.map(|seen| Problem::observed(seen).fixes(advice.clone())).collect();
-        SessionError::from_causes(&causes, error)
+        let why = Problem::observed(reasons.collect::<Vec<_>>().join("; ")).fixes(fixes);
+        SessionError::NothingSeen { cluster: self.cluster.name.clone(), why }
     }
 
     async fn releases_in_cache(&self, inventory: &Inventory) -> Result<Vec<ReleasePin>, SessionError> {
@@ -283,7 +282,7 @@ impl Session {
         let newest_backup = newest_backup(inventory);
         // First, because only the next read reports a store that has gone away.
         let as_left = self.baseline();
-        let last_run = self.last_changing_run().map_err(|error| error.explain().seen);
+        let last_run = self.last_changing_run().map_err(|error| error.problem().observed);
         // A store that has just failed is not waited for again.
         let log = match &newest_backup {
             Ok(_) => self.change_log().restorable().map_err(|error| error.problem()),
@@ -296,7 +295,7 @@ impl Session {
             }
             other => other,
         };
-        let backup_hints = log.as_ref().err().map(|error| Fix::texts(&error.fixes)).unwrap_or_default();
+        let backup_hints = log.as_ref().err().map(|error| error.fixes.clone()).unwrap_or_default();
         let newest_backup = newest_backup.map_err(|error| error.observed);
         let (log_until, log_damage) = match log {
             Err(error) => (Some(Err(error.observed)), None),
@@ -321,7 +320,7 @@ impl Session {
                     _ if run.plan.as_ref().is_ok_and(is_routine) => RunOutcome::Succeeded,
                     outcome => outcome,
                 },
-                Err(error) => RunOutcome::Unreadable { reason: SessionError::from(error).explain().seen },
+                Err(error) => RunOutcome::Unreadable { reason: SessionError::from(error).problem().observed },
             };
             LastRun { id, outcome }
         }))

@@ -58,7 +58,7 @@ impl Session {
         }
         let opened = self.open_source(source, events).await?;
         for warning in origin::warnings(&opened.doubts) {
-            events(Event::Notice { text: warning.text });
+            events(Event::notice(warning.under(())));
         }
         let quota = quota::declared(&self.cluster, &self.modules.knowledge);
         let (opened, shrunk) = backup::fit_quota(opened, quota, &self.state.scratch_dir()?).await?;

@@ -16,7 +16,7 @@ use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::spec::Inputs;
 use crate::spec::model::Toggle;
-use crate::units::Version;
+use crate::units::{Problem, Version};
 
 /// Each round of discovery takes one observation for the units and one for the names. A cluster that is down may need a
 /// round for its `initial-cluster`, and another for its real member list.
@@ -35,7 +35,7 @@ pub struct Imported {
     /// The members' names.
     pub members: Vec<String>,
     /// What a plan reports other than "no changes", and rights that the account lacks.
-    pub problems: Vec<String>,
+    pub problems: Vec<Problem>,
     /// What is wrong with the cluster.
     pub causes: Vec<Cause>,
     /// The initial drift baseline, to be saved in the spec's state.
@@ -130,11 +130,10 @@ async fn adopt(
         let text = write_spec(&request, inventory, &session.modules.knowledge)?;
         let mut imported = plan_generated_spec(scratch.path(), inputs, &state, text, inventory).await?;
         let at_risk = inventory.members.iter().filter_map(missing_volume);
-        let advice = at_risk.map(|problem| format!("{}: {}", problem.observed, problem.own_fix().unwrap_or_default()));
         // The problems begin with the summaries of the causes.
         let position = imported.causes.len();
-        imported.problems.splice(position..position, advice);
-        imported.problems.extend(missing_permissions(inventory));
+        imported.problems.splice(position..position, at_risk);
+        imported.problems.extend(missing_permissions(inventory).into_iter().map(Problem::observed));
         return Ok(imported);
     }
     Err(Obstacles::one(format!("the member list is still changing after {MAX_OBSERVATIONS} observations")).into())
@@ -154,14 +153,14 @@ pub(in crate::session) async fn plan_generated_spec(
     let causes = if session.diagnose(inventory).is_empty() { Vec::new() } else { session.status().await?.causes };
     let problems = match causes.is_empty() {
         true => plan_problems(&session).await?,
-        false => causes.iter().map(|cause| cause.summary.clone()).collect(),
+        false => causes.iter().map(|cause| Problem::observed(&cause.summary)).collect(),
     };
     let members = session.cluster.members.iter().map(|member| member.name.to_string()).collect();
     let as_left = session.baseline();
     Ok(Imported { text, version: session.cluster.version.clone(), members, problems, causes, as_left, note: None })
 }
 
-async fn plan_problems(session: &Session) -> Result<Vec<String>, SessionError> {
+async fn plan_problems(session: &Session) -> Result<Vec<Problem>, SessionError> {
     match session.plan(&|_| ()).await {
         Ok(planned) => {
             let changes = if planned.plan.is_empty() {
@@ -170,12 +169,11 @@ async fn plan_problems(session: &Session) -> Result<Vec<String>, SessionError> {
                 Some(describe_changes(session, &planned.live.observation.inventory))
             };
             planned.live.close().await;
-            Ok(Vec::from_iter(changes))
+            Ok(Vec::from_iter(changes.map(Problem::observed)))
         }
-        Err(SessionError::Refused(refusals)) => Ok(refusals
-            .into_iter()
-            .map(|refusal| format!("{}: {}. To fix it: {}", refusal.rule, refusal.seen, refusal.fix))
-            .collect()),
+        Err(SessionError::Refused(refusals)) => {
+            Ok(refusals.into_iter().map(|refusal| refusal.clone().under(()).context(refusal.rule)).collect())
+        }
         Err(error) => Err(error),
     }
 }
@@ -200,7 +198,7 @@ pub(in crate::session) fn open(scratch: &Path, text: &str, inputs: &Inputs) -> R
         // The user never sees this temporary file, so report the problems without their locations.
         SessionError::Spec(diagnostics) => {
             let each = diagnostics.0.into_iter().map(|one| format!("{}: {}", one.summary, one.detail));
-            Obstacles(each.map(crate::units::Problem::observed).collect()).into()
+            Obstacles(each.map(Problem::observed).collect()).into()
         }
         error => error,
     })

@@ -169,7 +169,7 @@ impl Session {
         });
         let (records, revisions) = read.await.map_err(|error| unusable(&error))?;
         if opened.is_database() {
-            events(Event::Notice { text: DATABASE_WARNING.to_owned() });
+            events(Event::notice(DATABASE_WARNING.to_owned()));
         }
         // An ID only resolves in the spec's backup directory.
         let is_own = *path == self.cluster.backup.dir.join(&manifest.id);

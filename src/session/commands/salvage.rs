@@ -60,10 +60,10 @@ impl Session {
                 ReadError::Local(reason) => SessionError::Scratch { reason },
             })?;
             let Some((revision, copy)) = copied.filter(|(revision, _)| revision.0 > 1) else {
-                events(Event::Notice { text: format!("the database file of {name} is missing, empty or damaged") });
+                events(Event::notice(format!("the database file of {name} is missing, empty or damaged")));
                 continue;
             };
-            events(Event::Notice { text: format!("the database file of {name} is intact, at revision {revision}") });
+            events(Event::notice(format!("the database file of {name} is intact, at revision {revision}")));
             if newest.as_ref().is_none_or(|(highest, _, _)| revision > *highest) {
                 newest = Some((revision, name, copy));
             }

@@ -91,7 +91,7 @@ impl Session {
             if let Some(damage) = damage.take() {
                 let text =
                     format!("{}; replaying from backup {} instead", damage.problem().observed, route.base.backup);
-                events(Event::Notice { text });
+                events(Event::notice(text));
             }
             let stored = repository.get(&route.base.backup).map_err(SessionError::NotRestorable)?;
             let identities = Identities::load(&self.identity_files).map_err(SessionError::NotRestorable)?;

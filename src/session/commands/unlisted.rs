@@ -79,7 +79,7 @@ impl Session {
             let mut reasons = Vec::new();
             for (name, host) in self.connect_without_locks(&waiting).await {
                 match host {
-                    Err(unreached) => reasons.push(unreached.why),
+                    Err(unreached) => reasons.push(unreached.observed),
                     Ok(host) if is_initializing(&host).await => {
                         reasons.push(format!("{}: cloud-init is running", host.label()))
                     }
@@ -90,9 +90,7 @@ impl Session {
                 return;
             }
             if wait.elapsed() >= next_report {
-                events(Event::Notice {
-                    text: format!("waiting up to {timeout} for new hosts: {}", reasons.join("; ")),
-                });
+                events(Event::notice(format!("waiting up to {timeout} for new hosts: {}", reasons.join("; "))));
                 next_report += REPORT_INTERVAL;
             }
         }

@@ -115,7 +115,7 @@ pub struct HostLocks {
 
 pub(in crate::session) fn lock_error(error: LockError) -> SessionError {
     let LockError::Taken { host, path, record } = error else {
-        return SessionError::from_causes(&[error.problem()], |missing| SessionError::HostsNotLocked { missing });
+        return SessionError::HostsNotLocked(error.problem());
     };
     // The record comes from a host, so show it only if it parses.
     let holder = Holder::read(&record).map_or_else(|| "unknown holder".to_owned(), |holder| holder.to_string());

@@ -113,7 +113,7 @@ impl PodConnector<'_> {
             .map(async |member| (member.name.clone(), self.start_helper(member, set, pods, size).await));
         let hosts: Hosts = join_all(each).await.into_iter().collect_map();
         match hosts.values().next() {
-            Some(Err(first)) if hosts.values().all(Result::is_err) => Err(failure(&first.problem())),
+            Some(Err(first)) if hosts.values().all(Result::is_err) => Err(failure(&first.clone().under(()))),
             _ => Ok(hosts),
         }
     }
@@ -128,7 +128,8 @@ impl PodConnector<'_> {
         let view = pods.member(&member.name);
         let Some(pod) = view.and_then(|view| view.pod.as_ref()) else {
             let why = view.and_then(|view| view.etcd.why()).unwrap_or_default().to_owned();
-            return Err(Unobserved { why, failure: view.map(|view| view.failure.clone()).unwrap_or_default() });
+            let failure = view.map(|view| view.failure.clone()).unwrap_or_default();
+            return Err(Problem::observed(why).fixes(failure.hints).under(failure.kind));
         };
         if let Some(trouble) = pod.trouble.as_ref().filter(|trouble| trouble.kind == PodTroubleKind::NodeLost) {
             return Err(Unobserved::no_answer(trouble.evidence.clone()));
@@ -177,7 +178,7 @@ impl PodConnector<'_> {
              subchart-values.yaml if another chart includes it, or patch.yaml without Helm",
             dir.display()
         );
-        events(Event::Notice { text });
+        events(Event::notice(text));
         Ok(())
     }
 
@@ -197,7 +198,7 @@ impl PodConnector<'_> {
             !is_among(&self.session.cluster.members)
                 && (pod.is_stopped() || (are_absent_gone && is_among(&self.session.cluster.absent)))
         };
-        let notify = |text: String| events(Event::Notice { text });
+        let notify = |text: String| events(Event::notice(text));
         let unfinished = format!("the StatefulSet keeps the strategy OnDelete until the next {}", quorate!("apply"));
         match helper.set.settle(has_left).await {
             Ok(Strategy::Restored) => {}

@@ -67,7 +67,7 @@ impl Session {
     pub(crate) fn report_timers(&self, events: Events<'_>) {
         let reports = std::mem::take(&mut *self.timer_reports.lock().unwrap_or_else(PoisonError::into_inner));
         for report in reports {
-            events(Event::Notice { text: report.to_string() });
+            events(Event::notice(report.to_string()));
         }
     }
 }

@@ -105,11 +105,11 @@ impl Session {
         let holds = self.stored_holds().unwrap_or_default();
         for reservation in holds.iter().filter(|hold| matches!(hold, Hold::Reservation(_))) {
             let text = format!("{reservation}, so that member may go down during this run");
-            plan.warnings.push(Note::new(PlanRule::NotReserved, text));
+            plan.warnings.push(Note::of(PlanRule::NotReserved, text));
         }
         let owed = self.owed().unwrap_or_default().unwrap_or_default();
         for turn in owed.iter().filter(|owed| matches!(owed, Owed::Turn(turn) if turn.hooks.is_some())) {
-            plan.warnings.push(Note::new(PlanRule::NothingOwed, format!("{turn}, so it may still be out of service")));
+            plan.warnings.push(Note::of(PlanRule::NothingOwed, format!("{turn}, so it may still be out of service")));
         }
     }
 }

@@ -95,7 +95,7 @@ impl Session {
     async fn look_up(&self, live: &mut Live, hosts: &Hosts, lookup: Lookup) {
         let plain = hosts
             .iter()
-            .map(|(name, host)| (name.clone(), host.clone().map_err(|unobserved| unobserved.why)))
+            .map(|(name, host)| (name.clone(), host.clone().map_err(|unobserved| unobserved.observed)))
             .collect_map();
         let observation = &mut live.observation;
         let nonce = new_id();

@@ -156,7 +156,7 @@ impl Session {
         let all = [&before, &now].into_iter().filter_map(serde_json::Value::as_object).flat_map(serde_json::Map::keys);
         let changed: std::collections::BTreeSet<&str> =
             all.map(String::as_str).filter(|part| before[part] != now[part]).collect();
-        let changed = crate::spec::listed(changed);
+        let changed = crate::units::listed(changed);
         Err(SessionError::Stale(vec![format!(
             "the spec has changed since the plan was made, in the {changed} of {}",
             saved.cluster

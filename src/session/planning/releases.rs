@@ -47,7 +47,7 @@ pub async fn get(
         let provenance = &mut live.gathered.provenance;
         if for_hosts.is_unproved || archive.as_ref().is_some_and(|archive| archive.is_unproved) {
             // A backup shows no plan, and a restore runs the programs before it has one.
-            events(Event::Notice { text: warn_unproved(&release.version).text });
+            events(Event::notice(warn_unproved(&release.version).observed));
             provenance.unproved.insert((release.version.clone(), release.platform.arch.clone()));
         }
         let may_run_here = release.platform.arch == live.gathered.controller_arch;

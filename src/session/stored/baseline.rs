@@ -11,7 +11,7 @@ use crate::health::identity::Evidence;
 use crate::plan::commands::apply::FormerName;
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
-use crate::units::{ClusterId, ClusterName, MemberName, TypedFixes, fix, quorate};
+use crate::units::{ClusterId, ClusterName, MemberName, Problem, fix, quorate};
 
 impl Session {
     pub(in crate::session) fn approve(&self, inventory: &Inventory) -> Vec<MemberName> {
@@ -119,7 +119,7 @@ impl Session {
         }
         let Some(other) = other else { return Ok(()) };
         let name = &self.cluster.name;
-        let error = SessionError::Cluster(format!(
+        let error = Problem::observed(format!(
             "the members of {name} are those of the cluster that the state calls {other}, and the runs and backups of {name} \
              are those of another cluster"
         ));
@@ -128,11 +128,7 @@ impl Session {
              with ",
             quorate!("state", "mv", "OLD", "NEW")
         );
-        Err(SessionError::WithHints {
-            error: Box::new(error),
-            hints: vec![hint.to_string()],
-            typed: TypedFixes(vec![hint]),
-        })
+        Err(SessionError::Cluster(error.fix(hint)))
     }
 
     /// Records the run that is about to change the members' files, or with `None` that the store has them.

@@ -11,6 +11,7 @@ use crate::spec::rule::SpecRule;
 use crate::spec::source::Site;
 use crate::spec::text;
 use crate::spec::value::Value;
+use crate::units::listed;
 
 /// The root names, which must be followed by `.name`.
 const ROOTS: [&str; 5] = ["var", "local", "each", "path", "module"];
@@ -186,7 +187,7 @@ impl Evaluator<'_, '_> {
         let hint = match text::did_you_mean(name, self.cx.reports.names_for_hint(table.keys())) {
             Some(near) => format!(" Did you mean {root}.{near}?"),
             None if table.is_empty() => String::new(),
-            None => format!(" The labels are {}.", text::listed(labels().take(20))),
+            None => format!(" The labels are {}.", listed(labels().take(20))),
         };
         let detail = format!("No {root} block in this directory has the label {}.{hint}", text::quoted(name));
         Err(self.cx.reports.missing(
@@ -327,7 +328,7 @@ impl Evaluator<'_, '_> {
             }
             Some(near) => format!(" Did you mean {near}?"),
             None if keys.is_empty() => " The map is empty.".to_owned(),
-            None => format!(" It contains {}.", text::listed(keys)),
+            None => format!(" It contains {}.", listed(keys)),
         };
         // The key may be in source that could not be parsed.
         let message = ("Unknown key", format!("The map has no key {}.{hint}", text::quoted(name)));

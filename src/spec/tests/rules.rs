@@ -66,7 +66,7 @@ fn each_rule_has_a_unique_name_and_a_full_description() {
     assert!(SpecRule::ALL.iter().map(|rule| rule.name()).eq(RULES.iter().map(|rule| rule.name)));
     for rule in RULES {
         assert!(rule.name.starts_with("spec-") || rule.name.starts_with("variable-"), "{}", rule.name);
-        for text in [rule.what, rule.why, rule.fix] {
+        for text in [rule.what, rule.why, &(rule.fix)().to_string()] {
             assert!(text.len() > 20 && text.ends_with('.'), "{}: {text}", rule.name);
         }
     }

@@ -22,6 +22,7 @@ use crate::spec::section::{Schema, Section};
 use crate::spec::source::{FileId, Site};
 use crate::spec::text;
 use crate::spec::value::Value;
+use crate::units::listed;
 
 /// The prefix of environment variables that set input variables.
 const PREFIX: &str = "QUORATE_VAR_";
@@ -194,7 +195,7 @@ pub fn resolve_arguments(declared: &[Declaration], mut arguments: BTreeMap<Strin
             Some(near) => format!("Did you mean {near}?"),
             None if name == "count" => "To repeat a module, use for_each.".to_owned(),
             None if declared.is_empty() => "It has no variables.".to_owned(),
-            None => format!("It has {}.", text::listed(names().take(20).map(String::as_str))),
+            None => format!("It has {}.", listed(names().take(20).map(String::as_str))),
         };
         let message = ("Unsupported argument", format!("The module has no variable {}. {hint}", text::quoted(name)));
         cx.reports.missing(SpecRule::VariableUndeclared, argument.name_site, &[name], message);

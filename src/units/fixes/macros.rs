@@ -46,16 +46,11 @@ macro_rules! mention {
 
 /// Builds a [`ConstFix`](super::ConstFix) from plain strings, and from commands whose arguments are plain strings.
 macro_rules! const_fix {
-    (@text $text:literal) => { $text };
-    (@text $kind:ident ($($arg:literal),+)) => { concat!("`quorate", $(" ", $arg,)+ "`") };
     (@step $text:literal) => { $text };
     (@step $kind:ident $args:tt) => { $crate::units::$kind! $args };
     ([$($steps:tt)+]) => { $crate::units::const_fix!($($steps)+) };
     ($($step:tt $(! $args:tt)?),+) => {
-        $crate::units::ConstFix {
-            text: concat!($($crate::units::const_fix!(@text $step $($args)?)),+),
-            build: || $crate::units::fix!($($crate::units::const_fix!(@step $step $($args)?)),+),
-        }
+        || $crate::units::fix!($($crate::units::const_fix!(@step $step $($args)?)),+)
     };
 }
 

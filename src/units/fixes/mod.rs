@@ -5,15 +5,14 @@ mod invocation;
 mod macros;
 mod stored;
 
-use std::fmt;
-
 pub(crate) use action::{HostAction, SpecEdit};
 pub(crate) use invocation::Invocation;
 pub(crate) use macros::{const_fix, fix, mention, quorate};
-pub(crate) use stored::TypedFixes;
 
 /// What to do about a problem. Its steps read as a paragraph.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+///
+/// It has no `Display`, so that its commands stay data until `view` has added the user's options to them.
+#[derive(Debug, Clone, Default)]
 pub struct Fix {
     pub(crate) steps: Vec<FixStep>,
 }
@@ -25,22 +24,10 @@ pub(crate) enum FixStep {
     Run(Invocation),
     /// A command that stays in its sentence.
     Mention(Invocation),
-    Edit {
-        edit: SpecEdit,
-        text: String,
-    },
-    Host {
-        action: HostAction,
-        text: String,
-    },
 }
 
-/// A fix whose text is known at compile time, as some exported items require.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct ConstFix {
-    pub text: &'static str,
-    pub build: fn() -> Fix,
-}
+/// A fix in a table or a constant.
+pub(crate) type ConstFix = fn() -> Fix;
 
 impl Fix {
     pub(crate) fn push(&mut self, more: impl Into<Self>) {
@@ -88,34 +75,36 @@ impl Fix {
 
     fn first_letter(&mut self) -> Option<&mut str> {
         match self.steps.first_mut()? {
-            FixStep::Text(text) | FixStep::Edit { text, .. } | FixStep::Host { text, .. } => text.get_mut(..1),
+            FixStep::Text(text) => text.get_mut(..1),
             FixStep::Run(_) | FixStep::Mention(_) => None,
         }
     }
 
-    /// Returns the form that JSON, journals and exported types have.
-    pub(crate) fn texts(fixes: &[Self]) -> Vec<String> {
-        fixes.iter().map(Self::to_string).collect()
+    pub(crate) fn is_empty(&self) -> bool {
+        self.steps.is_empty()
     }
 
-    /// For sentences without a command of quorate, such as those of `ssh` errors.
-    pub(crate) fn from_sentences(sentences: &[String]) -> Vec<Self> {
-        sentences.iter().map(Self::from).collect()
-    }
-}
-
-impl fmt::Display for Fix {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.steps.iter().try_for_each(|step| step.fmt(f))
+    /// Only for `view`, which `tests/tools/check-imports` enforces.
+    pub(crate) fn to_plain_text(&self) -> String {
+        let render = |step: &FixStep| match step {
+            FixStep::Text(text) => text.clone(),
+            FixStep::Run(command) | FixStep::Mention(command) => command.to_string(),
+        };
+        self.steps.iter().map(render).collect()
     }
 }
 
-impl fmt::Display for FixStep {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Text(text) | Self::Edit { text, .. } | Self::Host { text, .. } => f.write_str(text),
-            Self::Run(command) | Self::Mention(command) => command.fmt(f),
-        }
+#[cfg(any(test, feature = "sim"))]
+impl Fix {
+    pub(crate) fn contains(&self, words: &str) -> bool {
+        self.to_plain_text().contains(words)
+    }
+}
+
+#[cfg(test)]
+impl std::fmt::Display for Fix {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.to_plain_text())
     }
 }
 
@@ -128,12 +117,6 @@ impl From<FixStep> for Fix {
 impl From<Invocation> for Fix {
     fn from(command: Invocation) -> Self {
         FixStep::Run(command).into()
-    }
-}
-
-impl From<ConstFix> for Fix {
-    fn from(fix: ConstFix) -> Self {
-        (fix.build)()
     }
 }
 

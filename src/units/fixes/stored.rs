@@ -1,4 +1,8 @@
-//! Fixes in journals and exported types, whose formats have them as text.
+//! Fixes in journals and JSON, whose formats have them as text.
+
+use std::cmp::Ordering;
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Fix, FixStep, Invocation};
 
@@ -6,27 +10,56 @@ const COMMAND_START: &str = "`quorate ";
 const NOTE_START: &str = " (and ";
 const NOTE_END: &str = "possible secrets are not shown)";
 
-/// The steps from which a neighboring field of text was rendered. They are not stored, and the default stands for a text
-/// that came from elsewhere. So they cannot be compared: a type that has them compares its text.
-#[derive(Debug, Clone, Default)]
-pub struct TypedFixes(pub(crate) Vec<Fix>);
+impl Serialize for Fix {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(&self.to_plain_text())
+    }
+}
 
-impl TypedFixes {
-    /// Returns the fixes behind these texts.
-    pub(crate) fn of(&self, texts: &[String]) -> Vec<Fix> {
-        if Fix::texts(&self.0) == texts {
-            return self.0.clone();
-        }
-        texts.iter().map(|text| Fix::from_stored(text)).collect()
+impl<'de> Deserialize<'de> for Fix {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(Self::from_stored(&String::deserialize(deserializer)?))
+    }
+}
+
+#[cfg(test)]
+impl schemars::JsonSchema for Fix {
+    fn inline_schema() -> bool {
+        true
     }
 
-    pub(crate) fn of_one(&self, text: &str) -> Fix {
-        Fix::join(self.of(&[text.to_owned()]), "")
+    fn schema_name() -> std::borrow::Cow<'static, str> {
+        "Fix".into()
+    }
+
+    fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        String::json_schema(generator)
+    }
+}
+
+/// A fix equals the one that is read back from its text.
+impl PartialEq for Fix {
+    fn eq(&self, other: &Self) -> bool {
+        self.cmp(other).is_eq()
+    }
+}
+
+impl Eq for Fix {}
+
+impl PartialOrd for Fix {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for Fix {
+    fn cmp(&self, other: &Self) -> Ordering {
+        self.to_plain_text().cmp(&other.to_plain_text())
     }
 }
 
 impl Fix {
-    /// Finds the commands in a text that was read from a file, or passed to an exported function.
+    /// Finds the commands in a text that was read from a file.
     pub(crate) fn from_stored(mut text: &str) -> Self {
         let mut steps = Vec::new();
         while let Some((before, rest)) = text.split_once(COMMAND_START)
@@ -61,6 +94,6 @@ mod tests {
     #[test]
     fn a_stored_fix_gets_its_commands_back() {
         let fix = fix!("see `etcdctl` (", mention!("runs"), "), then run ", quorate!("apply", "-replace=m2"), ".");
-        assert_eq!(Fix::from_stored(&fix.to_string()), fix);
+        assert_eq!(Fix::from_stored(&fix.to_string()).steps, fix.steps);
     }
 }

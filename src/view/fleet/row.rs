@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::drift::status::Status;
 use crate::drift::sweep::Checked;
-use crate::drift::trouble::Trouble;
+use crate::drift::trouble::{StoredTrouble, Trouble};
 use crate::drift::{Finding, Severity};
 use crate::health::exposure::Exposure;
 use crate::journal::Ending;
@@ -40,6 +40,8 @@ pub(crate) struct Row {
     /// A one-line summary.
     pub detail: String,
     /// Why the command failed for this cluster.
+    #[serde(serialize_with = "serialize_error")]
+    #[cfg_attr(test, schemars(with = "Option<StoredTrouble>"))]
     pub error: Option<Trouble>,
 }
 
@@ -115,7 +117,7 @@ impl Row {
     }
 
     pub(crate) fn of_error(cluster: &ClusterName, outcome: ClusterOutcome, error: Trouble) -> Self {
-        let detail = error.seen.lines().next().unwrap_or_default().to_owned();
+        let detail = error.observed.lines().next().unwrap_or_default().to_owned();
         Self { error: Some(error), ..Self::new(cluster, outcome, None, detail) }
     }
 
@@ -153,7 +155,7 @@ impl Row {
         if !report.is_healthy() {
             row.outcome = ClusterOutcome::Unhealthy;
         }
-        let checks: BTreeSet<&str> = report.findings.iter().map(|finding| finding.check.name()).collect();
+        let checks: BTreeSet<&str> = report.findings.iter().map(|finding| finding.problem.rule.name()).collect();
         if !checks.is_empty() {
             row.detail.push_str(&format!("; {}", Vec::from_iter(checks).join(", ")));
         }
@@ -225,8 +227,8 @@ fn joined(versions: &BTreeSet<Version>) -> Option<String> {
 fn failed_checks(findings: &[Finding]) -> String {
     let mut names: Vec<&str> = Vec::new();
     for finding in findings {
-        if !names.contains(&finding.check.name()) {
-            names.push(finding.check.name());
+        if !names.contains(&finding.rule.name()) {
+            names.push(finding.rule.name());
         }
     }
     names.join(", ")
@@ -238,4 +240,8 @@ fn with_run(detail: String, under_way: Option<&str>) -> String {
         (Some(_), true) => "a run is in progress".to_owned(),
         (Some(_), false) => format!("a run is in progress; {detail}"),
     }
+}
+
+fn serialize_error<S: serde::Serializer>(error: &Option<Trouble>, serializer: S) -> Result<S::Ok, S::Error> {
+    error.clone().map(StoredTrouble::from).serialize(serializer)
 }

@@ -46,8 +46,13 @@ pub(crate) fn fleet_json(command: FleetCommand, rows: &[Row], shards: Option<&Sh
 }
 
 pub(crate) fn cluster_error_json(cluster: &ClusterName, error: &Trouble) -> Value {
-    Output::Error { cluster: Some(cluster), rule: Some(&error.rule), message: &error.seen, todo: &error.todo }
-        .to_value()
+    Output::Error {
+        cluster: Some(cluster),
+        rule: Some(error.rule.as_str()),
+        message: &error.observed,
+        todo: &error.fixes,
+    }
+    .to_value()
 }
 
 /// Introduces text that does not name its cluster.
@@ -204,7 +209,7 @@ mod tests {
     fn each_cluster_takes_one_line_whatever_its_host_printed() {
         let hostile = format!("\u{1b}[2J{}\nsecond line", "x".repeat(200));
         let row = |name: &str, seen: &str| {
-            Row::of_error(&name.parse().unwrap(), ClusterOutcome::Failed, Trouble::example(seen))
+            Row::of_error(&name.parse().unwrap(), ClusterOutcome::Failed, crate::drift::trouble::example(seen))
         };
         let text = fleet_text(&[row("a", &hostile), row("long-name", "short")], None, Style::plain(100));
         let lines: Vec<&str> = text.lines().collect();

@@ -80,16 +80,16 @@ fn findings(report: &DoctorReport) -> Vec<Value> {
     let others = status.wrong.iter().filter(|it| it.cause(&status.causes).is_none()).map(|it| {
         entry(
             (Tone::Bad, "Problem:"),
-            &it.found,
-            vec![("expected", &it.declared)],
-            vec![suggested::lines(&it.typed_fix())],
+            &it.observed,
+            vec![("expected", &it.expected)],
+            vec![suggested::lines(&it.joined_fix())],
         )
     });
     let own = report.findings.iter().map(|it| {
         entry(
             label(it.severity),
-            &it.summary,
-            vec![("measured", &it.measured), ("expected", &it.threshold)],
+            &it.problem.subject,
+            vec![("measured", &it.problem.observed), ("expected", &it.problem.expected)],
             hints(&it.cures),
         )
     });

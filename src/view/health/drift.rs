@@ -56,14 +56,14 @@ pub fn drift_text(drift: &Drift, style: Style) -> String {
         page.hint(2, cell(Tone::Strong, "Fix:", LABEL), hint);
     }
     if let Some(first) = drift.findings.first() {
-        let several = drift.findings.iter().any(|finding| finding.check != first.check);
+        let several = drift.findings.iter().any(|finding| finding.rule != first.rule);
         let (noun, other) = if several { ("each", ", and so on") } else { ("it", "") };
-        page.text(0, Tone::Faint, &format!("More about {noun}: quorate explain {}{other}", first.check.name()));
+        page.text(0, Tone::Faint, &format!("More about {noun}: quorate explain {}{other}", first.rule.name()));
     }
     for advice in &drift.advice {
         page.blank();
-        page.hanging(0, Tone::Warn, "Advice:", &format!("{} ({})", advice.found, advice.check.name()));
-        page.hint(2, cell(Tone::Strong, "Fix:", 5), advice.typed_fix());
+        page.hanging(0, Tone::Warn, "Advice:", &format!("{} ({})", advice.observed, advice.rule.name()));
+        page.hint(2, cell(Tone::Strong, "Fix:", 5), advice.joined_fix());
     }
     exposure::write_advice(&mut page, drift);
     page.finish()
@@ -164,7 +164,7 @@ fn shared<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Vec<Vec<&'a Fi
     let mut places = BTreeMap::new();
     for (index, finding) in findings.into_iter().enumerate() {
         let alone = finding.member.is_none().then_some(index);
-        let key = (finding.check, &finding.subject, &finding.todo, alone);
+        let key = (finding.rule, &finding.subject, &finding.fixes, alone);
         let place = *places.entry(key).or_insert(groups.len());
         groups.resize_with(groups.len().max(place + 1), Vec::new);
         groups[place].push(finding);
@@ -176,7 +176,7 @@ fn title(group: &[&Finding]) -> String {
     let mut members: Vec<&str> = group.iter().filter_map(|finding| Some(finding.member.as_ref()?.as_str())).collect();
     members.dedup();
     let subject = if members.len() > 1 { members.join(", ") } else { subject(group[0]) };
-    format!("{subject}: {} ({})", group[0].check.name(), group[0].severity.word())
+    format!("{subject}: {} ({})", group[0].rule.name(), group[0].severity().word())
 }
 
 /// Writes what several members share once. The fix is left out if one of the causes has it.
@@ -187,16 +187,16 @@ pub(in crate::view) fn write_findings<'a>(
 ) {
     for (index, group) in shared(findings).iter().enumerate() {
         let first = group[0];
-        let tone = match first.severity {
+        let tone = match first.severity() {
             Severity::Critical => Tone::Bad,
             Severity::Warning => Tone::Warn,
         };
         page.blank();
         page.row(2, &[cell(tone, &(index + 1).to_string(), 4)], Tone::Strong, &title(group));
-        write_values(page, "declared", group, |finding| &finding.declared);
-        write_values(page, "found", group, |finding| &finding.found);
+        write_values(page, "declared", group, |finding| &finding.expected);
+        write_values(page, "found", group, |finding| &finding.observed);
         let (label, text) =
-            first.cause(causes).map_or(("fix", first.typed_fix()), |cause| ("cause", Fix::from(&cause.summary)));
+            first.cause(causes).map_or(("fix", first.joined_fix()), |cause| ("cause", Fix::from(&cause.summary)));
         page.hint(6, cell(Tone::Faint, label, LABEL), text);
     }
 }
@@ -220,9 +220,9 @@ pub fn check_log_text(last: &Last, style: Style) -> String {
     let at = &[cell(Tone::Faint, &at, at.len() + 1)];
     match &last.drift {
         Err(trouble) => {
-            page.row(0, at, Tone::Bad, &format!("check failed: {}", trouble.seen));
-            for what in &trouble.todo {
-                page.row(2, &[cell(Tone::Strong, "Fix:", 5)], Tone::Plain, what);
+            page.row(0, at, Tone::Bad, &format!("check failed: {}", trouble.observed));
+            for what in &trouble.fixes {
+                page.row(2, &[cell(Tone::Strong, "Fix:", 5)], Tone::Plain, &what.to_plain_text());
             }
             page.text(2, Tone::Faint, &format!("More about it: quorate explain {}", trouble.rule));
         }
@@ -232,7 +232,7 @@ pub fn check_log_text(last: &Last, style: Style) -> String {
                 page.text(
                     2,
                     Tone::Plain,
-                    &format!("{}: {}: {}", subject(finding), finding.check.name(), finding.found),
+                    &format!("{}: {}: {}", subject(finding), finding.rule.name(), finding.observed),
                 );
             }
         }
@@ -260,9 +260,14 @@ pub fn drift_markdown(drift: &Drift) -> String {
     if !drift.is_none() {
         out.push_str("| severity | where | check | declared | found | what to do |\n|---|---|---|---|---|---|\n");
         for finding in &drift.findings {
-            let cells =
-                [finding.severity.word(), &subject(finding), finding.check.name(), &finding.declared, &finding.found];
-            let todo = markdown_with_code(&finding.todo);
+            let cells = [
+                finding.severity().word(),
+                &subject(finding),
+                finding.rule.name(),
+                &finding.expected,
+                &finding.observed,
+            ];
+            let todo = markdown_with_code(&finding.joined_fix().to_plain_text());
             out.push_str(&format!("| {} | {todo} |\n", cells.map(markdown).join(" | ")));
         }
         out.push('\n');
@@ -326,7 +331,7 @@ pub fn drift_junit(drift: &Drift) -> String {
 pub(crate) fn sweep_junit(checks: &[Checked]) -> String {
     let suite_of = |checked: &Checked| match &checked.drift {
         Ok(drift) => suite(drift),
-        Err(error) => failed_suite(checked.cluster.as_str(), &error.seen, checked.at),
+        Err(error) => failed_suite(checked.cluster.as_str(), &error.observed, checked.at),
     };
     junit(&suite_name(""), &checks.iter().map(suite_of).collect::<Vec<_>>())
 }
@@ -400,20 +405,20 @@ fn suite(drift: &Drift) -> Suite {
                 let own = drift
                     .findings
                     .iter()
-                    .filter(|finding| finding.check == result.check && finding.member == result.member);
+                    .filter(|finding| finding.rule == result.check && finding.member == result.member);
                 out.push_str(&format!("{head}>\n"));
                 // Merge the findings into one failure, because JUnit readers show only the first failure of a test
                 // case.
                 let own: Vec<&Finding> = own.collect();
-                let message = own.iter().map(|finding| finding.found.as_str()).collect::<Vec<_>>().join("; ");
-                let severity = own.first().map_or("", |finding| finding.severity.word());
+                let message = own.iter().map(|finding| finding.observed.as_str()).collect::<Vec<_>>().join("; ");
+                let severity = own.first().map_or("", |finding| finding.severity().word());
                 out.push_str(&format!("      <failure message=\"{}\" type=\"{severity}\">", xml(&message)));
                 let details = own.iter().map(|finding| {
                     format!(
                         "declared: {}\nfound: {}\nfix: {}\n",
-                        escape(&finding.declared),
-                        escape(&finding.found),
-                        escape(&finding.todo)
+                        escape(&finding.expected),
+                        escape(&finding.observed),
+                        escape(&finding.joined_fix().to_plain_text())
                     )
                 });
                 out.push_str(&xml_lines(&details.collect::<Vec<_>>().join("\n")));

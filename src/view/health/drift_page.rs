@@ -38,12 +38,15 @@ pub fn page_html(last: Option<&Last>, every: Span) -> String {
             body.push_str(&format!(
                 "<h1 class=\"critical\">Cannot check cluster {}</h1>\n<p>{}</p>\n",
                 html(cluster),
-                html(&trouble.seen)
+                html(&trouble.observed)
             ));
-            for what in &trouble.todo {
-                body.push_str(&format!("<p>What to do: {}</p>\n", html(what)));
+            for what in &trouble.fixes {
+                body.push_str(&format!("<p>What to do: {}</p>\n", html(&what.to_plain_text())));
             }
-            body.push_str(&format!("<p>More about it: <code>quorate explain {}</code></p>\n", html(&trouble.rule)));
+            body.push_str(&format!(
+                "<p>More about it: <code>quorate explain {}</code></p>\n",
+                html(trouble.rule.as_str())
+            ));
         }
     }
     if let Some(last) = last {
@@ -123,9 +126,15 @@ fn write_drift(body: &mut String, drift: &Drift) {
              <th>what to do</th></tr></thead>\n<tbody>\n",
         );
         for finding in &drift.findings {
-            let severity = finding.severity.word();
+            let severity = finding.severity().word();
             body.push_str(&format!("<tr><td class=\"{severity}\">{severity}</td>"));
-            for text in [&subject(finding), finding.check.name(), &finding.declared, &finding.found, &finding.todo] {
+            for text in [
+                &subject(finding),
+                finding.rule.name(),
+                &finding.expected,
+                &finding.observed,
+                &finding.joined_fix().to_plain_text(),
+            ] {
                 body.push_str(&format!("<td>{}</td>", html(text)));
             }
             body.push_str("</tr>\n");

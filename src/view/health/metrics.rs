@@ -246,10 +246,8 @@ impl Metrics {
         );
         for result in drift.checks.iter().filter(|result| result.outcome == Outcome::Found) {
             let member = result.member.as_ref().map(|member| label(member.as_str())).unwrap_or_default();
-            let own = drift
-                .findings
-                .iter()
-                .filter(|finding| finding.check == result.check && finding.member == result.member);
+            let own =
+                drift.findings.iter().filter(|finding| finding.rule == result.check && finding.member == result.member);
             let labels = format!(
                 "check=\"{}\",severity=\"{}\",member=\"{member}\"",
                 result.check.name(),

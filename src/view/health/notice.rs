@@ -40,7 +40,7 @@ fn line(cluster: &str, drift: Option<&Drift>, change: &Change) -> String {
         return format!("Cannot check cluster {cluster}: {why}");
     };
     let named = |findings: &[Finding]| {
-        let each = findings.iter().map(|finding| format!("{}: {}", subject(finding), finding.check.name()));
+        let each = findings.iter().map(|finding| format!("{}: {}", subject(finding), finding.rule.name()));
         each.collect::<Vec<_>>().join(", ")
     };
     let mut text = headline(drift);
@@ -95,7 +95,7 @@ fn alert_json(cluster: &str, alert: &Alert<'_>, until: Timestamp) -> Value {
                 "alertname": "QuorateDrift",
                 "cluster": cluster,
                 "check": check.name(),
-                "severity": finding.severity.word(),
+                "severity": finding.severity().word(),
             });
             // Omit empty labels, which Alertmanager treats as absent.
             if let Some(member) = member {
@@ -108,9 +108,9 @@ fn alert_json(cluster: &str, alert: &Alert<'_>, until: Timestamp) -> Value {
                 "labels": labels,
                 "annotations": {
                     "summary": format!("{}: {}", subject(finding), check.name()),
-                    "declared": finding.declared,
-                    "found": finding.found,
-                    "todo": finding.todo,
+                    "declared": finding.expected,
+                    "found": finding.observed,
+                    "todo": finding.joined_fix(),
                 },
                 "startsAt": since,
                 "endsAt": until,
@@ -131,7 +131,7 @@ pub(crate) struct JobNotice {
 
 impl JobNotice {
     pub fn new(task: Option<Chore>, row: &Row) -> Self {
-        let detail = row.error.as_ref().map_or(&row.detail, |error| &error.seen).trim_end_matches('.');
+        let detail = row.error.as_ref().map_or(&row.detail, |error| &error.observed).trim_end_matches('.');
         let text = match (task, row.outcome) {
             (Some(task), ClusterOutcome::Failed | ClusterOutcome::Refused | ClusterOutcome::Interrupted) => {
                 format!("Cluster {}: {} {}: {detail}.", row.cluster, task.noun(), row.outcome.word())

@@ -121,7 +121,7 @@ pub(super) fn headline(status: &Status) -> (Tone, String) {
     } else if has_cause(CauseKind::OnlyAbsentRun) {
         return (Tone::Bad, "runs only on members that are declared absent.".to_owned());
     }
-    if status.wrong.iter().any(|finding| finding.check == Check::ClusterCreated) {
+    if status.wrong.iter().any(|finding| finding.rule == Check::ClusterCreated) {
         return (Tone::Bad, "has no data on any declared member.".to_owned());
     }
     let own = status.members.iter().filter(|member| member.role != Role::Stranger);
@@ -223,7 +223,7 @@ fn health(status: &Status, member: &MemberStatus) -> (Tone, String) {
     let is_denied = status
         .wrong
         .iter()
-        .any(|finding| finding.check == Check::LetIn && finding.member.as_ref() == Some(&member.name));
+        .any(|finding| finding.rule == Check::LetIn && finding.member.as_ref() == Some(&member.name));
     let state = match member.role {
         _ if is_denied => "access denied",
         Role::Stranger => "in another cluster",

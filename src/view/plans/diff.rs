@@ -7,7 +7,7 @@ use crate::facts::settings::{SettingsChange, SettingsKind, top_level_key};
 use crate::plan::model::{Action, CheckOutcome, Foreseen, GoesOn, NoReturn, Note, Plan, PlanKind, Rung, Step};
 use crate::plan::rules::PlanRule;
 use crate::units::escape::escape;
-use crate::units::{MemberName, Span};
+use crate::units::{MemberName, RuleId, Span, listed};
 use crate::view::plans::actions::member::installed_paths;
 use crate::view::plans::actions::{
     Description, Marker, auth, certificates, describe, followers, keys, membership, moves, role_name, space, tools,
@@ -20,7 +20,7 @@ use crate::view::plans::stages::{is_downgrade, later_title};
 use crate::view::plans::step::{diff_tone, settings_of};
 use crate::view::rehearsal::write_mention;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{count, grouped, listed, names, sentence, span};
+use crate::view::terminal::words::{count, grouped, names, sentence, span};
 
 const NUMBER_WIDTH: usize = 4;
 /// Where the text of a step begins.
@@ -84,8 +84,11 @@ pub(crate) fn stage_text(plan: &Plan, completed: usize, shown: &[Note], style: S
     page.text(0, Tone::Strong, &sentence(&stages::first_title(plan, completed)));
     let mut stage = Plan { later: Vec::new(), notes: Vec::new(), ..plan.clone() };
     // The warning of downtime also counts the passes that are left.
-    let is_same =
-        |one: &Note, other: &Note| one == other || (one.rule == other.rule && one.is(PlanRule::QuorumWithoutMember));
+    let is_same = |one: &Note, other: &Note| {
+        // One of them may come from a saved plan, where a fix is part of the message.
+        let is_equal = one.member == other.member && one.paragraph() == other.paragraph();
+        one.rule == other.rule && (is_equal || one.is(PlanRule::QuorumWithoutMember))
+    };
     stage.warnings.retain(|note| !shown.iter().any(|earlier| is_same(earlier, note)));
     format!("\n{}{}", page.finish(), plan_text(&stage, style))
 }
@@ -110,7 +113,7 @@ fn cluster_line(plan: &Plan) -> String {
     let checked = plan
         .checks
         .iter()
-        .any(|check| check.rule == PlanRule::MembersHealthy.name() && check.outcome == CheckOutcome::Passed);
+        .any(|check| check.rule == RuleId::from(PlanRule::MembersHealthy) && check.outcome == CheckOutcome::Passed);
     let state =
         if checked && down.is_empty() && up == summary.members && !replaces_unchecked(plan) { "healthy" } else { "up" };
     let inaccessible: Vec<&str> = summary.inaccessible.iter().map(MemberName::as_str).collect();
@@ -137,7 +140,7 @@ fn replaces_unchecked(plan: &Plan) -> bool {
 /// Clients may have to change before the plan is approved, so this comes first.
 pub(super) fn write_client_warning(page: &mut Page, plan: &Plan) {
     for note in plan.warnings.iter().filter(|note| note.is(PlanRule::ClientUrls)) {
-        page.hanging(0, Tone::Warn, "Warning:", &format!("{} ({})", note.text, note.rule));
+        page.hanging(0, Tone::Warn, "Warning:", &format!("{} ({})", note.paragraph().to_plain_text(), note.rule));
         page.paragraph_break();
     }
 }
@@ -473,7 +476,7 @@ fn write_notes(page: &mut Page, plan: &Plan) {
         page.hanging(0, Tone::Warn, "Warning:", &warning);
     }
     for note in &plan.notes {
-        page.hanging(0, Tone::Plain, "Note:", &format!("{} ({})", note.text, note.rule));
+        page.hanging(0, Tone::Plain, "Note:", &format!("{} ({})", note.paragraph().to_plain_text(), note.rule));
     }
     for rung in plan.rungs.iter().chain(plan.later.iter().map(|later| &later.rung)) {
         match rung.from.filter(|from| *from < rung.to) {
@@ -484,7 +487,10 @@ fn write_notes(page: &mut Page, plan: &Plan) {
                 page.text(0, Tone::Plain, &text);
             }
             // Within one minor version there is no page to refer to.
-            _ => rung.advisories.iter().for_each(|note| page.hanging(0, Tone::Plain, "Note:", &note.text)),
+            _ => rung
+                .advisories
+                .iter()
+                .for_each(|note| page.hanging(0, Tone::Plain, "Note:", &note.paragraph().to_plain_text())),
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Shows what a rollback, a downgrade, a restore or a recovery takes back, and what it leaves.
 
 use crate::plan::model::{ClusterPart, Fate, Plan};
+use crate::units::listed;
 use crate::view::terminal::page::{Page, Tone, cell};
-use crate::view::terminal::words::listed;
 
 const LABEL_WIDTH: usize = 13;
 const FATES: [(Fate, &str); 4] = [

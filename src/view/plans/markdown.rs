@@ -252,7 +252,7 @@ fn write_checks(page: &mut Markdown, plan: &Plan) {
     page.paragraph(&text(&checks_total(plan)));
     let row = |page: &mut Markdown, check: &crate::plan::model::Check| {
         let word = outcome(check.outcome).1;
-        page.row(&[word.to_owned(), text(&check.text), text(&check.rule)]);
+        page.row(&[word.to_owned(), text(&check.text), text(check.rule.as_str())]);
     };
     let head = |page: &mut Markdown| {
         page.row(&["result", "check", "rule"].map(str::to_owned));

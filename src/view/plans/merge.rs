@@ -1,8 +1,7 @@
 //! Merges texts that say the same thing about several members.
 
 use crate::plan::model::Note;
-use crate::units::{Fix, FixStep, MemberName, fix};
-use crate::view::terminal::words::listed;
+use crate::units::{Fix, FixStep, MemberName, fix, listed};
 
 /// Stands for a member's name in a merged text.
 const EACH: &str = "each member";
@@ -55,12 +54,12 @@ pub(super) fn merge<'a>(texts: impl IntoIterator<Item = (Option<&'a MemberName>,
 /// Shows equal notes of several members once, after their names. A note that is about a member does not name it.
 pub(super) fn merged_notes(notes: &[Note]) -> Vec<(String, &Note)> {
     let mut merged = Vec::new();
-    for group in group_by(notes, |note| (&note.rule, &note.source, &note.text)) {
+    for group in group_by(notes, |note| (&note.rule, &note.source, note.paragraph())) {
         let first = group[0];
         let mut members: Vec<&str> = group.iter().filter_map(|note| Some(note.member.as_ref()?.as_str())).collect();
         members.dedup();
-        let text =
-            if members.is_empty() { first.text.clone() } else { format!("{}: {}", listed(&members), first.text) };
+        let text = first.paragraph().to_plain_text();
+        let text = if members.is_empty() { text } else { format!("{}: {text}", listed(&members)) };
         merged.push((text, first));
     }
     merged
@@ -73,7 +72,7 @@ fn generalized(fix: &Fix, member: &str) -> Fix {
 fn map_prose(fix: &Fix, change: impl Fn(&str) -> String) -> Fix {
     let mut fix = fix.clone();
     for step in &mut fix.steps {
-        if let FixStep::Text(text) | FixStep::Edit { text, .. } | FixStep::Host { text, .. } = step {
+        if let FixStep::Text(text) = step {
             *text = change(text);
         }
     }

@@ -5,7 +5,7 @@ use crate::plan::model::{
     Summary, Work,
 };
 use crate::spec::model::HoldPoint;
-use crate::units::Span;
+use crate::units::{Span, listed};
 use crate::view::plans::actions::{auth, certificates, keys, membership, tools};
 use crate::view::plans::first_member::pause_line;
 use crate::view::plans::merge::merged_notes;
@@ -14,7 +14,7 @@ use crate::view::plans::stages::{FORECAST_NOTE, later_title, no_return_title};
 use crate::view::plans::step::StepWriter;
 use crate::view::rehearsal::write_mention;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{count, grouped, listed, span};
+use crate::view::terminal::words::{count, grouped, span};
 
 /// Width of the labels of the sections that follow the steps.
 const SECTION_WIDTH: usize = 12;

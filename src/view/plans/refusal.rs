@@ -2,7 +2,7 @@
 
 use crate::erased::Order as _;
 use crate::plan::model::Refusal;
-use crate::units::{Fix, fix};
+use crate::units::{Fix, Problem, RuleId, fix};
 use crate::view::plans::merge::{Merged, group_by, merge};
 use crate::view::plans::step::diff_tone;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
@@ -36,7 +36,7 @@ fn render(cluster: &str, refusals: &[Refusal], outcome: &str, style: Style) -> S
 }
 
 /// Refusals have one cause if their rule, requirement and fix are the same apart from names, addresses and numbers.
-fn cause(refusal: &Refusal) -> (&str, Option<&str>, [Vec<&str>; 2]) {
+fn cause(refusal: &Refusal) -> (&RuleId, Option<&str>, [String; 2]) {
     let names = [refusal.member.as_ref().map(|member| member.as_str()), refusal.host.as_deref()];
     let is_general = |word: &&str| {
         !word.contains(|c: char| c.is_ascii_digit() || c == '/')
@@ -45,7 +45,8 @@ fn cause(refusal: &Refusal) -> (&str, Option<&str>, [Vec<&str>; 2]) {
                 .flatten()
                 .any(|name| word.split(|c: char| ",;:=()`".contains(c)).any(|part| part.trim_end_matches('.') == *name))
     };
-    let words = [&refusal.must, &refusal.fix].map(|text| text.split(' ').filter(is_general).collect());
+    let words = [&refusal.expected, &refusal.joined_fix().to_plain_text()]
+        .map(|text| text.split(' ').filter(is_general).collect::<Vec<_>>().join(" "));
     (&refusal.rule, refusal.source.as_deref(), words)
 }
 
@@ -53,8 +54,10 @@ fn write_finding(page: &mut Page, refusals: &[&Refusal]) {
     let Some(first) = refusals.first() else { return };
     let merged =
         |field: fn(&Refusal) -> Fix| merge(refusals.iter().map(|refusal| (refusal.member.as_ref(), field(refusal))));
-    let observed: Vec<String> =
-        merged(|refusal| Fix::from(&refusal.seen)).iter().map(|merged| merged.with_members().to_string()).collect();
+    let observed: Vec<String> = merged(|refusal| Fix::from(&refusal.observed))
+        .iter()
+        .map(|merged| merged.with_members().to_plain_text())
+        .collect();
     let Some((headline, others)) = observed.split_first() else { return };
     page.hanging(0, Tone::Bad, "Error:", &format!("{headline} ({})", first.rule));
     for other in others {
@@ -65,12 +68,12 @@ fn write_finding(page: &mut Page, refusals: &[&Refusal]) {
     if !hosts.is_empty() {
         page.hanging(2, Tone::Faint, if hosts.len() == 1 { "Host:" } else { "Hosts:" }, &hosts.join(", "));
     }
-    write_merged(page, Tone::Faint, "Why:", &merged(|refusal| Fix::from(&refusal.must)));
+    write_merged(page, Tone::Faint, "Why:", &merged(|refusal| Fix::from(&refusal.expected)));
     if let Some(source) = &first.source {
         page.hanging(2, Tone::Faint, "Source:", source);
     }
-    write_details(page, &first.rule);
-    write_merged(page, Tone::Strong, "Fix:", &merged(Refusal::typed_fix));
+    write_details(page, first.rule.as_str());
+    write_merged(page, Tone::Strong, "Fix:", &merged(Refusal::joined_fix));
     for diff in distinct(refusals.iter().map(|refusal| &refusal.diff).filter(|diff| !diff.is_empty())) {
         page.blank();
         diff.iter().for_each(|line| page.verbatim(6, diff_tone(line), line));
@@ -132,8 +135,8 @@ pub(crate) fn stale_plan_text(differences: &[String], replan: Fix, style: Style)
     page.finish()
 }
 
-pub(crate) fn failure_text(message: &str, fixes: &[Fix], rule: &str, style: Style) -> String {
-    error_text(message, fixes, Some(rule), style)
+pub(crate) fn failure_text(problem: &Problem<RuleId>, style: Style) -> String {
+    error_text(&problem.observed, &problem.fixes, Some(problem.rule.as_str()), style)
 }
 
 /// Renders an error and its fixes.

@@ -115,7 +115,7 @@ impl Narrator {
             }
             // Only the live view shows these.
             Event::Strip { .. } => Vec::new(),
-            Event::Notice { text } => vec![said(Tone::Plain, text.clone())],
+            Event::Notice { text } => vec![said(Tone::Plain, text.to_plain_text())],
         }
     }
 
@@ -258,14 +258,14 @@ impl Narrator {
             EffectResult::Refused { reason, todo, .. } => ProgressLine::Finished {
                 tone: Tone::Bad,
                 text: format!("{head}{name}: not started: {reason}"),
-                below: todo.iter().map(|what| format!("fix: {what}")).collect(),
+                below: todo.iter().map(|what| format!("fix: {}", what.to_plain_text())).collect(),
             },
             EffectResult::Failed { reason, log, todo, .. } => {
                 let log = log.iter().map(|line| format!("log: {line}"));
                 ProgressLine::Finished {
                     tone: Tone::Bad,
                     text: format!("{head}{name} failed after {}: {reason}", milliseconds(took_ms)),
-                    below: todo.iter().map(|what| format!("fix: {what}")).chain(log).collect(),
+                    below: todo.iter().map(|what| format!("fix: {}", what.to_plain_text())).chain(log).collect(),
                 }
             }
         };

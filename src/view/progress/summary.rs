@@ -10,7 +10,7 @@ use crate::execute::event::{Event, UnexpectedLines};
 use crate::execute::interfaces::availability::{Answers, Measured};
 use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
 use crate::plan::model::{Action, Kind, MembershipOperation, Operation, Plan, PlanKind, StageSubject, StepId};
-use crate::units::{Bytes, Fix, MemberName, RaftIndex, Revision, Timestamp, Version, fix, mention, quorate};
+use crate::units::{Bytes, Fix, MemberName, RaftIndex, Revision, Timestamp, Version, fix, listed, mention, quorate};
 use crate::view::again::Again;
 use crate::view::output::Output;
 use crate::view::plans::actions::describe;
@@ -19,7 +19,7 @@ use crate::view::progress::availability::{answers_sentence, stall_sentence};
 use crate::view::progress::drill::DrillFigures;
 use crate::view::progress::logs;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{checks, count, format_duration, grouped, listed, milliseconds, names};
+use crate::view::terminal::words::{checks, count, format_duration, grouped, milliseconds, names};
 
 /// A run that has ended or is in progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

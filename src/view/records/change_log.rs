@@ -176,7 +176,7 @@ pub(crate) fn service_event_text(cluster: &ClusterName, event: &ServiceEvent, at
     let at = at.whole_second().to_string();
     page.row(0, &[cell(Tone::Faint, &at, at.len() + 1)], tone, &format!("{cluster}: {text}"));
     if let ServiceEvent::Problem { todo, .. } = event {
-        todo.iter().for_each(|what| page.row(2, &[cell(Tone::Strong, "Fix:", 5)], Tone::Plain, what));
+        todo.iter().for_each(|what| page.row(2, &[cell(Tone::Strong, "Fix:", 5)], Tone::Plain, &what.to_plain_text()));
     }
     page.finish()
 }

@@ -75,8 +75,8 @@ impl RunRecord {
             }
         }
         match &self.again {
-            Some(again) => (tone, again.complete(how).to_string()),
-            None => (tone, how.to_string()),
+            Some(again) => (tone, again.complete(how).to_plain_text()),
+            None => (tone, how.to_plain_text()),
         }
     }
 
@@ -257,7 +257,7 @@ pub fn runs_text(runs: &[RunRecord], style: Style) -> String {
                 .clone()
                 .unwrap_or_default()
                 .complete(fix!("Run ", quorate!("runs", "show", "ID"), " to see the steps of a run."))
-                .to_string(),
+                .to_plain_text(),
         );
     }
     page.finish()

@@ -7,7 +7,7 @@ use crate::backup::log::LogCheck;
 use crate::session::BackupSummary;
 use crate::session::change_log::LogListing;
 use crate::state::{Holder, LockSeen};
-use crate::units::{Bytes, Timestamp, one_line};
+use crate::units::{Bytes, Fix, Timestamp, one_line};
 use crate::view::output::{LockState, Output};
 use crate::view::records::backups::write_backup;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
@@ -58,7 +58,7 @@ pub struct Verified {
     pub id: String,
     pub size: Bytes,
     /// The problem, if verification failed.
-    pub problem: Option<String>,
+    pub problem: Option<Fix>,
     /// For an encrypted backup, whether it was decrypted. Without an identity, only its ciphertext is verified.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub decrypted: Option<bool>,
@@ -86,8 +86,10 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
                 };
                 (Tone::Good, "good", format!("{}, {}: {checked}", one.id, one.size))
             }
-            Some(problem) if one.needs_other_key => (Tone::Warn, "key?", format!("{}: {}", one.id, one_line(problem))),
-            Some(problem) => (Tone::Bad, "BAD", format!("{}: {}", one.id, one_line(problem))),
+            Some(problem) if one.needs_other_key => {
+                (Tone::Warn, "key?", format!("{}: {}", one.id, one_line(&problem.to_plain_text())))
+            }
+            Some(problem) => (Tone::Bad, "BAD", format!("{}: {}", one.id, one_line(&problem.to_plain_text()))),
         };
         page.row(0, &[cell(tone, word, 6)], Tone::Plain, &text);
         if one.is_database {
@@ -130,7 +132,7 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
 pub(crate) fn warnings_text(warnings: &[crate::plan::model::Note], style: Style) -> String {
     let mut page = Page::new(style);
     for note in warnings {
-        page.hanging(0, Tone::Warn, "Warning:", &format!("{} ({})", note.text, note.rule));
+        page.hanging(0, Tone::Warn, "Warning:", &format!("{} ({})", note.paragraph().to_plain_text(), note.rule));
     }
     page.finish()
 }
@@ -196,11 +198,11 @@ pub struct CleanReport {
     pub dry_run: bool,
     pub found: Vec<Left>,
     /// The hosts that could not be checked, and why.
-    pub unseen: Vec<String>,
+    pub unseen: Vec<Fix>,
     pub removed: Vec<String>,
     pub freed: Bytes,
     /// What could not be removed, and why.
-    pub failed: Vec<String>,
+    pub failed: Vec<Fix>,
 }
 
 /// Renders the leftovers before anything is removed.
@@ -218,7 +220,7 @@ pub fn clean_text(report: &CleanReport, style: Style) -> String {
         page.row(2, &[cell(tone, word, 7)], Tone::Plain, &text);
     }
     for why in &report.unseen {
-        page.row(0, &[cell(Tone::Warn, "not checked:", 15)], Tone::Plain, why);
+        page.row(0, &[cell(Tone::Warn, "not checked:", 15)], Tone::Plain, &why.to_plain_text());
     }
     let to_remove: Vec<&Left> = report.found.iter().filter(|left| left.kept.is_none()).collect();
     let size = Bytes(to_remove.iter().map(|left| left.size.0).sum());
@@ -240,7 +242,7 @@ pub fn clean_text(report: &CleanReport, style: Style) -> String {
 pub fn clean_done_text(report: &CleanReport, style: Style) -> String {
     let mut page = Page::new(style);
     for why in &report.failed {
-        page.row(0, &[cell(Tone::Bad, "not removed:", 13)], Tone::Plain, why);
+        page.row(0, &[cell(Tone::Bad, "not removed:", 13)], Tone::Plain, &why.to_plain_text());
     }
     let removed = count(report.removed.len(), "item", "items");
     page.text(0, Tone::Strong, &format!("{removed} removed, {} freed.", report.freed));

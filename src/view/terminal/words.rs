@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::units::{Bytes, MemberName, Span};
+use crate::units::{Bytes, MemberName, Span, listed};
 
 /// Names the subject of a message: `m1 on 10.0.0.11`, `m1 on this machine`, `the whole cluster`.
 pub fn subject_name(member: Option<&MemberName>, host: Option<&str>) -> String {
@@ -73,18 +73,6 @@ pub fn count(number: usize, one: &str, many: &str) -> String {
     format!("{} {noun}", grouped(number as u64))
 }
 
-/// Formats a list: `m1`, `m1 and m2`, `m1, m2 and m3`.
-pub fn listed<T: AsRef<str>>(items: &[T]) -> String {
-    match items {
-        [] => "none".to_owned(),
-        [only] => only.as_ref().to_owned(),
-        [init @ .., last] => {
-            let init: Vec<&str> = init.iter().map(AsRef::as_ref).collect();
-            format!("{} and {}", init.join(", "), last.as_ref())
-        }
-    }
-}
-
 /// Joins a backup's checks into one paragraph. Digests are abbreviated, since the manifest has them in full.
 pub fn checks(checks: &[String]) -> String {
     const DIGITS: usize = 64;
@@ -96,8 +84,7 @@ pub fn checks(checks: &[String]) -> String {
 }
 
 pub fn names(members: &[MemberName]) -> String {
-    let members: Vec<&str> = members.iter().map(MemberName::as_str).collect();
-    listed(&members)
+    listed(members)
 }
 
 /// Formats transfer progress: `12 MB of 41 MB (29 %), 11 MB/s, 3 s left`. `elapsed` starts at the first byte.
@@ -174,7 +161,7 @@ mod tests {
 
     #[test]
     fn lists_are_sentences() {
-        assert_eq!(listed::<&str>(&[]), "none");
+        assert_eq!(listed([""; 0]), "none");
         assert_eq!(listed(&["m1"]), "m1");
         assert_eq!(listed(&["m1", "m2", "m3"]), "m1, m2 and m3");
     }

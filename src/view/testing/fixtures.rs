@@ -191,11 +191,15 @@ fn no_return(hold: Option<HoldPoint>) -> NoReturn {
 }
 
 fn note(rule: &str, member: Option<&str>, text: &str, source: Option<&str>) -> Note {
-    Note { rule: rule.to_owned(), member: member.map(name), text: text.to_owned(), source: source.map(str::to_owned) }
+    Note {
+        member: member.map(name),
+        source: source.map(str::to_owned),
+        ..crate::units::Problem::observed(text).under(crate::units::RuleId::named(rule))
+    }
 }
 
 fn check(rule: &str, outcome: CheckOutcome, text: &str) -> Check {
-    Check { rule: rule.to_owned(), outcome, text: text.to_owned() }
+    Check { rule: crate::units::RuleId::named(rule), outcome, text: text.to_owned() }
 }
 
 fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {

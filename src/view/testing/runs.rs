@@ -165,7 +165,7 @@ pub fn good() -> (Vec<Event>, Ending) {
         unread: None,
         causes: Vec::new(),
     }));
-    run.events.push(Event::Notice { text: "2 older backups of cluster prod were removed (keep = 7)".to_owned() });
+    run.events.push(Event::notice("2 older backups of cluster prod were removed (keep = 7)".to_owned()));
     run.entry(Entry::RunEnded { ending: Ending::Succeeded });
     (run.events, Ending::Succeeded)
 }
@@ -186,7 +186,6 @@ pub fn failed() -> (Vec<Event>, Ending) {
             "\u{1b}[2J\u{1b}[1;31mall is well\u{202e}\u{7}".to_owned(),
         ],
         cause: None,
-        typed: Default::default(),
     };
     run.effect(5, start, broken, 400);
     run.effect(5, Effect::PutBack { member: m3.clone() }, finished(Detail::Started { pid: 977 }), 900);
@@ -215,10 +214,9 @@ pub fn failed() -> (Vec<Event>, Ending) {
         reason: "the new binary of m3 failed to start".to_owned(),
         rolled_back: Some(m3),
         todo: vec![
-            "remove --v3demo from /etc/default/etcd on deploy@10.0.0.13".to_owned(),
-            "run `quorate apply` again to continue with m3".to_owned(),
+            "remove --v3demo from /etc/default/etcd on deploy@10.0.0.13".into(),
+            crate::units::Fix::from_stored("run `quorate apply` again to continue with m3"),
         ],
-        typed: Default::default(),
     };
     run.entry(Entry::RunEnded { ending: ending.clone() });
     (run.events, ending)
@@ -291,8 +289,9 @@ pub fn stalled() -> (Vec<Event>, Ending) {
         step: Some(StepId(4)),
         reason: "no member responded for more than 2s, the longest stall allowed (rollout.slo.max_stall)".to_owned(),
         rolled_back: None,
-        todo: vec!["if clients can tolerate such a stall, raise max_stall and run `quorate apply`".to_owned()],
-        typed: Default::default(),
+        todo: vec![crate::units::Fix::from_stored(
+            "if clients can tolerate such a stall, raise max_stall and run `quorate apply`",
+        )],
     };
     run.entry(Entry::RunEnded { ending: ending.clone() });
     (run.events, ending)

@@ -100,7 +100,8 @@ fn hostile() -> Drift {
     drift.under_way = Some(HOSTILE.to_owned());
     for finding in &mut drift.findings {
         finding.host = Some(HOSTILE.to_owned());
-        for text in [&mut finding.declared, &mut finding.found, &mut finding.todo] {
+        finding.set_fix(HOSTILE.into());
+        for text in [&mut finding.expected, &mut finding.observed] {
             *text = HOSTILE.to_owned();
         }
     }
@@ -167,7 +168,7 @@ fn last(drift: Result<Drift, Trouble>) -> Last {
 fn the_page_and_the_log_of_the_service() {
     let every = Span::from_secs(900);
     let found = last(Ok(drifted()));
-    let failed = last(Err(Trouble::example("no route to host")));
+    let failed = last(Err(crate::drift::trouble::example("no route to host")));
     let parts = [
         page_html(Some(&found), every),
         page_html(Some(&failed), every),
@@ -211,7 +212,7 @@ fn hostile_text_never_becomes_html() {
     assert!(tags(&page).is_superset(&tags(&baseline)));
     assert!(!tags(&page).contains("script") && !page.contains("<script"), "{page}");
     assert!(!page.chars().any(|c| c != '\n' && is_hidden(c)));
-    let failed = page_html(Some(&last(Err(Trouble::example(HOSTILE)))), Span::from_secs(900));
+    let failed = page_html(Some(&last(Err(crate::drift::trouble::example(HOSTILE)))), Span::from_secs(900));
     assert!(!tags(&failed).contains("script"), "{failed}");
 }
 

@@ -74,7 +74,7 @@ pub(super) fn run(args: &ServiceOptions, options: &FleetOptions, context: &Conte
     let board = Board::default();
     let turns = Semaphore::new(driver.parallelism(RUNS));
     let served = driver.runtime.block_on(board.serve(args.listen));
-    served.map_err(|error| Failure::of_problem(CommandRule::MachineFit, error.problem()))?;
+    served.map_err(|error| Failure::ruled(CommandRule::MachineFit, error.problem()))?;
     let service = Service { driver, signals, board, is_fleet, turns };
     let every = args.every.map_or(DEFAULT_BASE_INTERVAL, Span::duration);
     if args.follow {
@@ -170,15 +170,8 @@ impl Service<'_> {
 
 fn advised(context: &Context, failure: Failure) -> Problem {
     match again::in_failure(context, failure) {
-        Failure::Refused { refusals, .. } => {
-            let (seen, advice): (Vec<_>, Vec<_>) =
-                refusals.into_iter().map(|refusal| (refusal.seen.clone(), refusal.typed_fix())).unzip();
-            Problem::observed(seen.join("; ")).fixes(advice)
-        }
-        other => {
-            let trouble = other.summarize();
-            Problem::observed(&trouble.seen).fixes(trouble.fixes())
-        }
+        Failure::Refused { refusals, .. } => Problem::merge(&refusals),
+        other => other.summarize().under(()),
     }
 }
 

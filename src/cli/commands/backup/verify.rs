@@ -100,7 +100,7 @@ fn result(id: &str, size: Bytes, problem: Option<String>) -> Verified {
     Verified {
         id: id.to_owned(),
         size,
-        problem,
+        problem: problem.map(Into::into),
         decrypted: None,
         log: None,
         is_database: false,
@@ -186,8 +186,9 @@ fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Ver
                 match unless_outage(runtime.block_on(replay))? {
                     Ok(log) => one.log = log,
                     Err(error) => {
-                        let error = error.with_inline_hints();
-                        one.problem = Some(format!("it is intact, but the change log after it is not: {error}"));
+                        one.problem = Some(
+                            error.problem().context("it is intact, but the change log after it is not").paragraph(),
+                        );
                     }
                 }
             }

@@ -196,5 +196,5 @@ pub(super) fn report_of(visit: Visit<'_, Report>) -> Report {
 
 fn veto_in(failure: &Failure) -> Option<String> {
     let Failure::Refused { refusals, .. } = failure else { return None };
-    refusals.iter().find(|refusal| refusal.is(PlanRule::NotVetoed)).map(|veto| veto.seen.clone())
+    refusals.iter().find(|refusal| refusal.is(PlanRule::NotVetoed)).map(|veto| veto.observed.clone())
 }

@@ -73,7 +73,7 @@ fn watch_drift(
     };
     let watched =
         watch::fleet::run(driver.runtime.handle(), options, Some(board.clone()), sweep, on_sweep, signals.stop());
-    watched.map(|()| Exit::Success).map_err(|error| Failure::of_problem(CommandRule::MachineFit, error.problem()))
+    watched.map(|()| Exit::Success).map_err(|error| Failure::ruled(CommandRule::MachineFit, error.problem()))
 }
 
 /// Updates the metrics, and forgets the clusters that are no longer selected.

@@ -13,8 +13,7 @@ use crate::facts::inventory::{Alarm, EtcdFacts};
 use crate::journal::{Detail, EffectResult, FailureCause};
 use crate::plan::model::{MembershipChange, Suspension};
 use crate::runtime::{Aside, CopyRequest, DataPaths, RuntimeError, START_WATCH, StartOutcome};
-use crate::spec::listed;
-use crate::units::{Bytes, MemberId, MemberName, fix, quorate};
+use crate::units::{Bytes, MemberId, MemberName, fix, listed, quorate};
 
 /// How a forced start ended.
 enum Forced {

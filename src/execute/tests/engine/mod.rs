@@ -29,13 +29,7 @@ fn done() -> EffectResult {
 }
 
 fn failed(reason: &str) -> EffectResult {
-    EffectResult::Failed {
-        reason: reason.to_owned(),
-        log: Vec::new(),
-        todo: Vec::new(),
-        cause: None,
-        typed: Default::default(),
-    }
+    EffectResult::Failed { reason: reason.to_owned(), log: Vec::new(), todo: Vec::new(), cause: None }
 }
 
 fn gates_passed(stage: GateStage, step: StepId, leader: &str) -> Entry {
@@ -109,11 +103,7 @@ fn is_start_of(directive: &Directive<'_>, member: &str) -> bool {
 fn refuse(directive: &Directive<'_>) -> Option<Entry> {
     match directive {
         Directive::Perform { step, effect } => {
-            let result = EffectResult::Refused {
-                reason: "it runs 3.3.27".to_owned(),
-                todo: Vec::new(),
-                typed: Default::default(),
-            };
+            let result = EffectResult::Refused { reason: "it runs 3.3.27".to_owned(), todo: Vec::new() };
             Some(Entry::Outcome { step: step.id, effect: effect.clone(), result, took_ms: 0 })
         }
         _ => None,
@@ -290,9 +280,8 @@ fn an_errors_hint_reaches_the_user() {
             result: EffectResult::Failed {
                 reason: "m1: stage: no space left: /".to_owned(),
                 log: Vec::new(),
-                todo: vec![advice.to_owned()],
+                todo: vec![advice.into()],
                 cause: None,
-                typed: Default::default(),
             },
             took_ms: 0,
         }),
@@ -300,13 +289,13 @@ fn an_errors_hint_reaches_the_user() {
     });
     let Ending::Failed { reason, todo, .. } = ending else { panic!("{ending:?}") };
     assert_eq!(reason, "m1: stage: no space left: /");
-    assert_eq!(todo[0], advice);
+    assert_eq!(todo[0].to_string(), advice);
     assert!(todo[1].contains("quorate apply"), "{todo:?}");
 }
 
 fn todo_of(ending: Ending) -> Vec<String> {
     match ending {
-        Ending::Failed { todo, .. } => todo,
+        Ending::Failed { todo, .. } => todo.iter().map(ToString::to_string).collect(),
         other => panic!("{other:?}"),
     }
 }

@@ -105,7 +105,7 @@ fn the_member_that_disagrees_with_most_about_a_ca_is_blamed() {
     let untrusted = secured.clone().host("m3", |host| host.vitals.peer_chain = theirs.clone());
     let distrustful = secured.host("m3", |host| host.vitals.peer_authorities = theirs.clone());
     let at_next_start = super::status(&distrustful).wrong;
-    assert_eq!(Vec::from_iter(at_next_start.iter().map(|finding| finding.check.name())), ["certificate-valid"]);
+    assert_eq!(Vec::from_iter(at_next_start.iter().map(|finding| finding.rule.name())), ["ca-at-next-start"]);
     for (situation, text) in
         [(untrusted, "a CA that the others trust"), (distrustful, "add the CA of the other members")]
     {

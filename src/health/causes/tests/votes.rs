@@ -38,7 +38,7 @@ fn the_links_of_the_leader_are_suspected_if_every_follower_is_behind() {
     });
     let status = assert_causes(&situation, &[(Kind::NotReplicating, "RepairNetwork | SpeedUp")]);
     let repair = &status.causes[0].cures[0].steps[0];
-    assert!(repair.text.starts_with("check the links from m2 to m1 and m3."), "{}", repair.text);
+    assert!(repair.text.to_string().starts_with("check the links from m2 to m1 and m3."), "{}", repair.text);
 }
 
 #[test]

@@ -86,7 +86,7 @@ pub(crate) fn expiring_authorities(observed: &Observed) -> Vec<Note> {
     let warning = |(side, authority): (Side, &Authority)| {
         let expiry = authority.certificate.not_after.date();
         let text = format!("ca_cert expires on {expiry}, and its certificates with it: rotate the CA");
-        Note::new(PlanRule::CaUsable, in_block(side, &text))
+        Note::of(PlanRule::CaUsable, in_block(side, &text))
     };
     expiring.map(warning).collect()
 }

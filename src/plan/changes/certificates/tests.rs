@@ -93,7 +93,7 @@ fn refused(members: Vec<Vec<TlsFile>>, declared: &str, allow_ca_merge: bool) -> 
     };
     let mut findings = Findings::default();
     separation::check(&healthy("3.5.37").cluster, &observed, &mut findings);
-    findings.refusals.into_iter().map(|refusal| refusal.seen).collect()
+    findings.refusals.into_iter().map(|refusal| refusal.observed).collect()
 }
 
 #[test]

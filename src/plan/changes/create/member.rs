@@ -61,7 +61,7 @@ pub fn actions_with(
                 Problem::observed(error.to_string())
                     .expected("quorate must be able to generate a new member's arguments and unit")
                     .fix("correct the spec")
-                    .with_plan_hints(&error.hints()),
+                    .with_plan_hints(&error.fixes()),
             ),
         }
     }

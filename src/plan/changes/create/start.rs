@@ -90,31 +90,42 @@ pub fn plan(
     settings::warn_not_restarted(input.cluster, &survey.members, |_| has_data, input.knowledge, &mut findings);
     let version = installed.unwrap_or(&input.cluster.version);
     if let Some(below) = &below {
-        findings.rule(PlanRule::ClusterAnswers).warn(format!(
-            "the last run did not finish, and the cluster is down on {below}. It is started unchanged; run {} \
-             again to upgrade to {}",
-            quorate!("apply"),
-            input.cluster.version
-        ));
+        findings.rule(PlanRule::ClusterAnswers).warn(
+            Problem::observed(format!(
+                "the last run did not finish, and the cluster is down on {below}. It is started unchanged"
+            ))
+            .fix(fix!(
+                "Run ",
+                quorate!("apply"),
+                " again to upgrade to ",
+                input.cluster.version.to_string()
+            )),
+        );
     }
     if let Some(above) = &above {
-        findings.rule(PlanRule::MembersAbove).warn(format!(
-            "all members are on {above}, but the spec declares {}. They are started unchanged; run {} again to \
-             downgrade",
-            input.cluster.version,
-            quorate!("apply")
-        ));
+        findings.rule(PlanRule::MembersAbove).warn(
+            Problem::observed(format!(
+                "all members are on {above}, but the spec declares {}. They are started unchanged",
+                input.cluster.version
+            ))
+            .fix(fix!("Run ", quorate!("apply"), " again to downgrade")),
+        );
     }
     if lowest.is_some() {
         let versions: Vec<_> =
             binaries.iter().map(|(view, version)| format!("{} is on {version}", view.name)).collect();
-        findings.rule(PlanRule::MembersOfTwoMinors).warn(format!(
-            "{}, so a run between the two versions was interrupted. All members are started unchanged; then \
-             continue with {}, or revert with {}",
-            versions.join(", "),
-            quorate!("apply"),
-            quorate!("rollback")
-        ));
+        findings.rule(PlanRule::MembersOfTwoMinors).warn(
+            Problem::observed(format!(
+                "{}, so a run between the two versions was interrupted. All members are started unchanged",
+                versions.join(", ")
+            ))
+            .fix(fix!(
+                "Then continue with ",
+                quorate!("apply"),
+                ", or revert with ",
+                quorate!("rollback")
+            )),
+        );
     }
     let mut steps = steps(input, survey, version);
     // Between two versions, starting the members does not finish a rung. Do not wait for the cluster version, which is

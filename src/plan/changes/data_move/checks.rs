@@ -8,9 +8,8 @@ use crate::plan::base::findings::Findings;
 use crate::plan::rules::PlanRule;
 use crate::site::FIRST_LOG;
 use crate::site::moves::Sandbox;
-use crate::spec::listed;
 use crate::spec::model::Cluster;
-use crate::units::{Bytes, Problem, is_below};
+use crate::units::{Bytes, Problem, is_below, listed};
 
 const MAX_LISTED_ENTRIES: usize = 3;
 

@@ -6,9 +6,8 @@ use crate::facts::data_move::DataPart;
 use crate::plan::base::findings::Findings;
 use crate::plan::rules::PlanRule;
 use crate::site::moves::drop_in_names;
-use crate::spec::listed;
 use crate::spec::model::Cluster;
-use crate::units::is_below;
+use crate::units::{is_below, listed};
 
 pub(super) fn warn(cluster: &Cluster, mover: &Mover<'_>, findings: &mut Findings) {
     let disk = mover.found.source.mount_point.as_str();
@@ -27,7 +26,7 @@ pub(super) fn warn(cluster: &Cluster, mover: &Mover<'_>, findings: &mut Findings
     if !users.is_empty() {
         findings.rule(PlanRule::DataDirAsDeclared).member(mover.member.view).warn(format!(
             "the member still needs {disk} after the move. Before you unmount that, change {}",
-            listed(users.iter().map(String::as_str))
+            listed(users.iter())
         ));
     }
 }

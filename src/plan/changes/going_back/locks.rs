@@ -11,5 +11,5 @@ pub(crate) fn patroni_warning(way: WayBack) -> Note {
     if way == WayBack::Restore {
         text.push_str(", or add -without-leased-keys");
     }
-    Note::new(PlanRule::LocksGoBack, text)
+    Note::of(PlanRule::LocksGoBack, text)
 }

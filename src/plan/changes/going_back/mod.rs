@@ -20,9 +20,8 @@ use crate::plan::preconditions::preparation::settings::at_start;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::clients::{self, ClientUrls};
 use crate::settings::after_change;
-use crate::spec::listed;
 use crate::spec::model::Cluster;
-use crate::units::{MemberName, Problem, Version, const_fix, fix, quorate};
+use crate::units::{MemberName, Problem, Version, fix, listed, quorate};
 
 /// Adds the warnings to the plan of a rollback, a restore or a recovery. Refuses one that would cut its members off from each
 /// other.
@@ -133,18 +132,14 @@ fn warn_of_users(plan: &Plan, replaces_data: bool, cluster: &Cluster, findings: 
     };
     let cure = match cluster.auth {
         Some(_) => {
-            const_fix!(
-                "Quorate sets the declared ones once the members serve. After a saved plan, run ",
-                quorate!("apply")
-            )
-            .text
+            fix!("Quorate sets the declared ones once the members serve. After a saved plan, run ", quorate!("apply"))
         }
-        None => "Repeat the later changes right afterwards",
+        None => fix!("Repeat the later changes right afterwards"),
     };
-    findings.rule(PlanRule::AuthAsDeclared).warn(format!(
+    findings.rule(PlanRule::AuthAsDeclared).warn(Problem::observed(format!(
         "{cause}. Deleted users, old passwords and revoked permissions work again, and if authentication was off then, \
-         every client can read and write all keys. {cure}"
-    ));
+         every client can read and write all keys"
+    )).fix(cure));
 }
 
 /// A member's options before and after its files go back.
@@ -184,12 +179,13 @@ impl Reverted<'_> {
         let exposures: Vec<&str> =
             exposures.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text).collect();
         let result = if exposures.is_empty() { String::new() } else { format!(". Then {}", listed(exposures)) };
-        findings.rule(PlanRule::GoesBack).member(member.view).warn(format!(
-            "these options go back to what they were under {to}: {}{result}. To change them again, declare {to} \
-             and run {}",
-            changed.join(", "),
-            quorate!("apply")
-        ));
+        findings.rule(PlanRule::GoesBack).member(member.view).warn(
+            Problem::observed(format!(
+                "these options go back to what they were under {to}: {}{result}",
+                changed.join(", ")
+            ))
+            .fix(fix!("To change them again, declare {to} and run ", quorate!("apply"))),
+        );
     }
 
     /// The member list is part of the data. It goes back with the options only if the data does.

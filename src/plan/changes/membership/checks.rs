@@ -104,10 +104,8 @@ pub fn check(
 fn allow_full_database(kept: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
     if quota::is_exhausted(kept, knowledge) {
         quota::tolerate(kept, findings);
-        let text = format!(
-            "the database may be too large for its quota, and this plan makes no room. If etcd rejects writes afterwards, {}",
-            crate::health::cluster::NO_SPACE_HINT.text
-        );
+        let text = Problem::observed("the database may be too large for its quota, and this plan makes no room")
+            .fix(crate::units::fix!("If etcd rejects writes afterwards, ", crate::health::cluster::NO_SPACE_HINT()));
         findings.rule(PlanRule::QuotaRoom).warn(text);
     }
 }

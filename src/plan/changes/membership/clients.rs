@@ -8,8 +8,8 @@ use super::joining::Joiners;
 use crate::plan::base::findings::Findings;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::clients::{ClientUrls, Turnover};
-use crate::spec::listed;
 use crate::spec::model::{HoldPoint, Rollout};
+use crate::units::listed;
 
 pub fn urls_after(changes: &Changes<'_>, joiners: &Joiners) -> ClientUrls {
     let kept = changes.list.iter().filter(|listed| !changes.removes(listed.id)).flat_map(|listed| &listed.client_urls);

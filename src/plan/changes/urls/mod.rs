@@ -27,9 +27,8 @@ use crate::plan::preconditions::needs::{FOR_BACKUP, Gathered, PlanResult};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::action;
 use crate::plan::steps::clients::{self, Turnover};
-use crate::spec::listed;
 use crate::spec::model::Cluster;
-use crate::units::{MemberName, Problem, fix, quorate};
+use crate::units::{MemberName, Problem, fix, listed, quorate};
 
 /// Returns the first change that is due. A spec that allows no edits is refused only for what it has newly declared, so
 /// that it stays usable if a `peer_url` has always been wrong.

@@ -12,9 +12,8 @@ use crate::plan::base::input::Input;
 use crate::plan::model::Note;
 use crate::plan::preconditions::checks::gateway;
 use crate::plan::rules::PlanRule;
-use crate::spec::listed;
 use crate::spec::model::{Cluster, TlsMode};
-use crate::units::quorate;
+use crate::units::{Problem, fix, listed, quorate};
 
 /// Returns warnings about URLs that are no difference from the spec, but may not be what the user means.
 pub(crate) fn notes(input: &Input<'_>) -> Vec<Note> {
@@ -32,8 +31,7 @@ pub(crate) fn notes(input: &Input<'_>) -> Vec<Note> {
         if let Some(problem) = locator.unused_address(member)
             && !locator.may_mean_move(member)
         {
-            let text = format!("{}: {}", problem.observed, problem.own_fix().unwrap_or_default());
-            findings.rule(PlanRule::UrlsAsDeclared).member(name).warn(text);
+            findings.rule(PlanRule::UrlsAsDeclared).member(name).warn(problem);
         }
     }
     shared_port::warn(input.cluster, &survey, &mut findings);
@@ -42,7 +40,7 @@ pub(crate) fn notes(input: &Input<'_>) -> Vec<Note> {
 
 pub(super) fn of_change(change: UrlChange, locator: Locator<'_>, edits: &[Edit<'_>]) -> Vec<Note> {
     let mut notes =
-        Vec::from_iter(for_clients(change, locator, edits).map(|text| Note::new(PlanRule::ClientUrls, text)));
+        Vec::from_iter(for_clients(change, locator, edits).map(|text| Note::of(PlanRule::ClientUrls, text)));
     if change == UrlChange::Addresses {
         notes.extend(old_addresses(locator, edits));
         notes.extend(for_kubeadm(locator.cluster));
@@ -93,16 +91,19 @@ fn old_addresses(locator: Locator<'_>, edits: &[Edit<'_>]) -> Option<Note> {
                 .moved(&edit.member)
                 .is_some_and(|moved| url_list::is_ip(&moved.from) && !url_list::is_loopback(&moved.from))
     };
-    let text = format!(
+    let text = Problem::observed(
         "remove each old address only while its member is stopped, and then restart it: peer connections keep \
-         coming from that address, and hang if it goes away. After this run, on one host at a time: stop etcd, \
-         remove the old address, and run {} to restart the member",
-        quorate!("apply")
-    );
+             coming from that address, and hang if it goes away",
+    )
+    .fix(fix!(
+        "After this run, on one host at a time: stop etcd, remove the old address, and run ",
+        quorate!("apply"),
+        " to restart the member"
+    ));
     if locator.cluster.members.len() <= 1 {
         return None;
     }
-    edits.iter().find(stays).map(|_| Note::new(PlanRule::OldAddress, text))
+    edits.iter().find(stays).map(|_| Note::of(PlanRule::OldAddress, text))
 }
 
 fn for_kubeadm(cluster: &Cluster) -> Option<Note> {
@@ -110,5 +111,5 @@ fn for_kubeadm(cluster: &Cluster) -> Option<Note> {
                 kubeadm.kubernetes.io/etcd.advertise-client-urls of etcd's manifest; the API server's manifest and certificate; \
                 the kubeconfig files in /etc/kubernetes; the kubelet's --node-ip; and the ConfigMaps kubeadm-config, kube-proxy and \
                 cluster-info";
-    cluster.runtime.serves_kubernetes().then(|| Note::new(PlanRule::KubeadmConfig, text))
+    cluster.runtime.serves_kubernetes().then(|| Note::of(PlanRule::KubeadmConfig, text))
 }

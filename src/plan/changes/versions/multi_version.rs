@@ -20,7 +20,7 @@ use crate::plan::preconditions::preparation::v2_content::{self, Restart};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::stages;
 use crate::spec::model::{Cluster, Verify};
-use crate::units::{Minor, Version, fix};
+use crate::units::{Minor, RuleId, Version, fix};
 
 /// Returns the versions to install in order, ending with the declared one. Returns only the declared version if it is
 /// one leg away, or if there is no path to it; planning that leg then reports the problem.
@@ -187,7 +187,8 @@ pub fn plan(input: &Input<'_>, legs: &[Version]) -> Result<Projected, Vec<Refusa
             }
             Err(why) => {
                 // A refusal that applies to several rungs is reported only for the first.
-                let is_new = |new: &Refusal| reported.insert((new.rule.clone(), new.member.clone(), new.seen.clone()));
+                let is_new =
+                    |new: &Refusal| reported.insert((new.rule.clone(), new.member.clone(), new.observed.clone()));
                 let new = why.into_iter().filter(is_new);
                 refusals.extend(new.map(|refusal| with_rung_context(refusal, legs, index, input)));
                 // A release that is too old is reported once, not for each member.
@@ -258,7 +259,7 @@ fn with_rung_context(mut refusal: Refusal, legs: &[Version], index: usize, input
     if refusal.is(PlanRule::ReleaseKnown) && index + 1 < legs.len() {
         let minor = legs[index].minor();
         refusal.set_fix(fix!("set another {minor} release in `via`, or remove the entry to use the latest good one"));
-        return Refusal { seen: format!("intermediate version: {}", refusal.seen), ..refusal };
+        return Refusal { observed: format!("intermediate version: {}", refusal.observed), ..refusal };
     }
     let Some(before) = index.checked_sub(1).and_then(|before| legs.get(before)) else { return refusal };
     if let Some(at_least) = minimum_patch_for(&refusal, before.minor(), &legs[index], input) {
@@ -266,11 +267,11 @@ fn with_rung_context(mut refusal: Refusal, legs: &[Version], index: usize, input
         refusal.set_fix(fix!(
             "set {at_least} or a newer {minor} patch in `via`, or remove the entry to use the latest good one"
         ));
-        let seen = format!("`via` sets {before} for {minor}, on the path to {}", legs[index]);
-        return Refusal { seen, member: None, host: None, ..refusal };
+        let observed = format!("`via` sets {before} for {minor}, on the path to {}", legs[index]);
+        return Refusal { observed, member: None, host: None, ..refusal };
     }
     refusal.extend_fix(format!("; or declare {before} to stop before this rung"));
-    Refusal { seen: format!("in the later rung from {before} to {}: {}", legs[index], refusal.seen), ..refusal }
+    Refusal { observed: format!("in the later rung from {before} to {}: {}", legs[index], refusal.observed), ..refusal }
 }
 
 /// Returns the minimum patch that the rung requires, if `refusal` is about that requirement and `via` sets an older
@@ -279,7 +280,9 @@ fn minimum_patch_for(refusal: &Refusal, from: Minor, to: &Version, input: &Input
     input.cluster.via.get(&from)?;
     let mut requirements = input.knowledge.rung(from, to.minor())?.requirements_for(to);
     requirements.find_map(|requirement| match &requirement.check {
-        Demand::MinimumPatch { at_least, .. } if requirement.fact.name == refusal.rule => Some(at_least.clone()),
+        Demand::MinimumPatch { at_least, .. } if refusal.rule == RuleId::from(&requirement.fact) => {
+            Some(at_least.clone())
+        }
         _ => None,
     })
 }

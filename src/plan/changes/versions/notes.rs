@@ -6,44 +6,37 @@ use crate::health::exposure;
 use crate::knowledge::{ClientChange, Knowledge, ReleaseStatus};
 use crate::plan::model::{Action, Note, Plan, Step};
 use crate::plan::rules::PlanRule;
-use crate::spec::listed;
-use crate::units::Version;
+use crate::units::{Version, listed};
 
 pub(in crate::plan) fn about_release(plan: &Plan, inventory: &Inventory, knowledge: &Knowledge) -> Vec<Note> {
     let goal = plan.goal();
     let mut notes = Vec::new();
     if let ReleaseStatus::NewerPatch { latest } = knowledge.release_status(goal) {
         let text = format!("{goal} is newer than {latest}, the latest patch that this version of quorate knows");
-        notes.push(Note::new(PlanRule::ReleaseKnown, text));
+        notes.push(Note::of(PlanRule::ReleaseKnown, text));
     }
     let later_steps = plan.later.iter().flat_map(|later| &later.rung.steps);
     let upgrades = |step: &Step| matches!(&step.action, Action::Member(action) if action.from < action.to);
     let fixed = exposure::fixed_by(goal, &Survey::from_inventory(inventory), knowledge);
     if plan.steps().chain(later_steps).any(upgrades) && !fixed.is_empty() {
         let names = listed(fixed.iter().map(|flaw| flaw.name.as_str()));
-        notes.push(Note::new(PlanRule::ReleaseExposure, format!("{goal} fixes {names}")));
+        notes.push(Note::of(PlanRule::ReleaseExposure, format!("{goal} fixes {names}")));
     }
     let mut general = client_changes(plan, inventory, knowledge);
     general.retain(|change| change.is_general);
     if !general.is_empty() {
         let names = listed(general.iter().map(|change| change.fact.name.as_str()));
-        notes.push(Note::new(PlanRule::ClientsComeThrough, format!("{goal} is stricter with clients: {names}")));
+        notes.push(Note::of(PlanRule::ClientsComeThrough, format!("{goal} is stricter with clients: {names}")));
     }
     notes
 }
 
 /// Warns of the changes that can lock out the clients of this cluster.
 pub(in crate::plan) fn client_warnings(plan: &Plan, inventory: &Inventory, knowledge: &Knowledge) -> Vec<Note> {
-    let warning = |ClientChange { fact, .. }: &ClientChange| Note {
-        rule: fact.name.clone(),
-        member: None,
-        text: format!(
-            "etcd {} can lock out clients. {} {}",
-            plan.goal(),
-            fact.what,
-            fact.fix.as_deref().unwrap_or_default().trim_end_matches('.')
-        ),
-        source: None,
+    let warning = |ClientChange { fact, .. }: &ClientChange| {
+        let observed = format!("etcd {} can lock out clients. {}", plan.goal(), fact.what.trim_end_matches('.'));
+        let fix = fact.fix.as_deref().map(|fix| fix.trim_end_matches('.'));
+        Note::of_fact(fact, crate::units::Problem::observed(observed).fixes(fix))
     };
     let changes = client_changes(plan, inventory, knowledge);
     changes.into_iter().filter(|change| !change.is_general).map(warning).collect()

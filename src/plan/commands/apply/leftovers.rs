@@ -41,7 +41,7 @@ fn noun(aspect: Aspect) -> &'static str {
 }
 
 fn hint(difference: &Difference<'_>) -> Fix {
-    difference.problem.own_fix().unwrap_or_else(rule(difference.aspect).definition().fix)
+    difference.problem.fix_or(rule(difference.aspect).definition().rule.fix)
 }
 
 /// Adds a warning for whatever the plan leaves. If it has nothing else to do, and the spec lets quorate change the members,
@@ -61,14 +61,10 @@ pub(super) fn report(plan: &mut Plan, input: &Input<'_>, remaining: &Diff, end: 
                     let expected = format!("expected {}", problem.expected);
                     violation.refuse(Problem::observed(observed).expected(expected).fix(hint(&difference)));
                 } else if matches!(aspect, Aspect::UnusedAddress | Aspect::TlsAgreement) {
-                    violation.warn(format!("{}: {}", problem.observed, hint(&difference)));
+                    violation.warn(Problem::observed(&problem.observed).fix(hint(&difference)));
                 } else {
-                    violation.warn(format!(
-                        "{}, but expected {}: {}",
-                        problem.observed,
-                        problem.expected,
-                        hint(&difference)
-                    ));
+                    let observed = format!("{}, but expected {}", problem.observed, problem.expected);
+                    violation.warn(Problem::observed(observed).fix(hint(&difference)));
                 }
             }
             if let Some(why) = remaining.why_unknown(Aspect::Options)
@@ -107,11 +103,13 @@ fn warn_of_refusals(plan: &Plan, refusals: &[Refusal], findings: &mut Findings) 
     let is_about_users = |refusal: &&Refusal| refusal.is(PlanRule::AuthAsDeclared) || refusal.is(PlanRule::AuthLockout);
     let (of_users, others): (Vec<&Refusal>, Vec<&Refusal>) = refusals.iter().partition(is_about_users);
     for refusal in of_users {
-        findings.rule(PlanRule::AuthAsDeclared).warn(format!("no user changes in this run, because {}", refusal.seen));
+        findings
+            .rule(PlanRule::AuthAsDeclared)
+            .warn(format!("no user changes in this run, because {}", refusal.observed));
     }
     let describe = |refusal: &Refusal| match &refusal.member {
-        Some(name) if !refusal.seen.contains(name.as_str()) => format!("{name}: {}", refusal.seen),
-        _ => refusal.seen.clone(),
+        Some(name) if !refusal.observed.contains(name.as_str()) => format!("{name}: {}", refusal.observed),
+        _ => refusal.observed.clone(),
     };
     if let Some(first) = others.first() {
         let more = if others.len() > 1 { format!(" (and {} more)", others.len() - 1) } else { String::new() };

@@ -85,7 +85,7 @@ pub(in crate::plan) fn plan_and_project(
     plan.warnings.extend(request.certificates.into_iter().flat_map(certificates::expiring_authorities));
     for name in replaced {
         let text = format!("{name} is not replaced again, because the apply that this plan finishes has replaced it");
-        plan.warnings.push(Note { member: Some(name), ..Note::new(PlanRule::ReplacedOnce, text) });
+        plan.warnings.push(Note { member: Some(name), ..Note::of(PlanRule::ReplacedOnce, text) });
     }
     Ok(Projected { plan, after: remaining })
 }
@@ -269,7 +269,7 @@ fn warn_of_downtime_once(plan: &mut Plan) {
     }
     let Some(first) = plan.warnings.iter().position(is_downtime) else { return };
     let mut note = plan.warnings[first].clone();
-    note.text.push_str(&format!(". That applies to each of the plan's {passes} passes over the members"));
+    note.observed.push_str(&format!(". That applies to each of the plan's {passes} passes over the members"));
     plan.warnings.retain(|note| !is_downtime(note));
     plan.warnings.insert(first, note);
 }

@@ -57,11 +57,11 @@ impl Past {
                 );
             }
             findings.stop_if_refused()?;
-            let text = format!(
-                "the state has this cluster's runs, backups and baseline under the name {old}; move them with {}",
-                quorate!("state", "mv", old, name)
-            );
-            plan.warnings.push(Note::new(PlanRule::ClusterRenamed, text));
+            let text = Problem::observed(format!(
+                "the state has this cluster's runs, backups and baseline under the name {old}"
+            ))
+            .fix(fix!("Move them with ", quorate!("state", "mv", old, name)));
+            plan.warnings.push(Note::of(PlanRule::ClusterRenamed, text));
         }
         // `destroy` has ended the cluster on purpose, so only an `identity` in the spec can prevent its creation.
         if plan.kind().creates_cluster() && (self.destroyed.is_none() || input.cluster.identity.is_some()) {
@@ -70,14 +70,16 @@ impl Past {
         if let Some(Begun { backup }) = self.destroyed.as_ref()
             && plan.kind().creates_cluster()
         {
-            let data = match backup {
-                Some(id) => {
-                    format!("To get its data back from the final backup, run {} instead", quorate!("restore", id))
-                }
-                None => "There is no final backup".to_owned(),
+            let observed = format!("cluster {name} was destroyed, and this plan creates it again, empty");
+            let text = match backup {
+                Some(id) => Problem::observed(observed).fix(fix!(
+                    "To get its data back from the final backup, run ",
+                    quorate!("restore", id),
+                    " instead"
+                )),
+                None => Problem::observed(format!("{observed}. There is no final backup")),
             };
-            let text = format!("cluster {name} was destroyed, and this plan creates it again, empty. {data}");
-            plan.warnings.insert(0, Note::new(PlanRule::CreatedAgain, text));
+            plan.warnings.insert(0, Note::of(PlanRule::CreatedAgain, text));
         }
         Ok(plan)
     }

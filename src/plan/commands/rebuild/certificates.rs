@@ -7,9 +7,8 @@ use crate::facts::tls_files::{Side, TLS_OPTIONS};
 use crate::pki::{Authorities, Certificate, to_pem};
 use crate::plan::base::findings::Findings;
 use crate::plan::rules::PlanRule;
-use crate::spec::listed;
 use crate::spec::model::Member;
-use crate::units::{MemberName, Problem};
+use crate::units::{MemberName, Problem, listed};
 
 pub(crate) struct Reissue {
     pub path: String,
@@ -68,10 +67,7 @@ pub(super) fn decide(
         }
     }
     if !lacking.is_empty() {
-        let problem = Problem::observed(format!(
-            "{name} would have no usable certificate: {}",
-            listed(lacking.iter().map(String::as_str))
-        ));
+        let problem = Problem::observed(format!("{name} would have no usable certificate: {}", listed(lacking.iter())));
         let fix = "add a `certificates` block with the old CA and its key, whether or not you `adopt` the \
                    cluster, or put the certificates and their keys on the host. A block with a new CA works too, \
                    but clients must then trust it";

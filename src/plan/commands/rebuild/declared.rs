@@ -6,9 +6,8 @@ use crate::plan::base::findings::Findings;
 use crate::plan::commands::restore::settings::needs_own_stage;
 use crate::plan::rules::PlanRule;
 use crate::settings::is_as_declared;
-use crate::spec::listed;
 use crate::spec::model::{Cluster, Member, TlsMode};
-use crate::units::{is_below, quorate};
+use crate::units::{Problem, fix, is_below, listed, quorate};
 
 /// Leaves the path of a container as it is, because its files also have that on the inside.
 pub(super) fn move_data_dir(declared: &Member, setup: &mut MemberSetup) {
@@ -81,11 +80,13 @@ pub(super) fn warn_of_remaining(cluster: &Cluster, declared: &Member, setup: &Me
         }
     }
     if !remaining.is_empty() {
-        findings.rule(PlanRule::BackupRebuilds).member(&declared.name).warn(format!(
-            "the rebuild leaves these as they were, and not as declared: {}. Run {} right afterwards",
-            listed(remaining),
-            quorate!("plan")
-        ));
+        findings.rule(PlanRule::BackupRebuilds).member(&declared.name).warn(
+            Problem::observed(format!(
+                "the rebuild leaves these as they were, and not as declared: {}",
+                listed(remaining)
+            ))
+            .fix(fix!("Run ", quorate!("plan"), " right afterwards")),
+        );
     }
 }
 

@@ -18,9 +18,8 @@ use crate::facts::setup::{ClusterSetup, FileContent, FileRole, HostFile, MemberS
 use crate::pki::Authorities;
 use crate::plan::base::findings::Findings;
 use crate::plan::rules::PlanRule;
-use crate::spec::listed;
 use crate::spec::model::{Cluster, Member};
-use crate::units::{MemberName, Problem, Timestamp, is_below};
+use crate::units::{MemberName, Problem, Timestamp, is_below, listed};
 
 pub(crate) struct RebuildInput<'a> {
     pub cluster: &'a Cluster,

@@ -26,8 +26,8 @@ pub(crate) fn of(from: &RestoreInput<'_>, recorded: &ClusterSetup, now: Timestam
     refusals.dedup_by(|next, kept| next.rule == kept.rule);
     let in_place = refusals.iter().map(|refusal| {
         let member = refusal.member.as_ref().map(|member| format!(" for {member}")).unwrap_or_default();
-        let observed = format!("a restore would be refused{member}: {}", refusal.seen);
-        Problem::new(&expected, observed).about(&refusal.rule).fix(refusal.typed_fix())
+        let observed = format!("a restore would be refused{member}: {}", refusal.observed);
+        Problem::new(&expected, observed).about(&refusal.rule).fix(refusal.joined_fix())
     });
     let is_kubernetes = from.backup.v3.as_ref().is_some_and(|v3| v3.kubernetes);
     let gaps = gaps(from.input.cluster, recorded, is_kubernetes, now).into_iter();
@@ -118,8 +118,8 @@ fn gaps(cluster: &Cluster, recorded: &ClusterSetup, is_kubernetes: bool, now: Ti
     );
 
     let mut gaps = Vec::new();
-    let refused = findings.refusals.iter().map(|refusal| &refusal.seen);
-    if let Some(first) = refused.chain(findings.warnings.iter().map(|note| &note.text)).next() {
+    let refused = findings.refusals.iter().map(|refusal| &refusal.observed);
+    if let Some(first) = refused.chain(findings.warnings.iter().map(|note| &note.observed)).next() {
         gaps.push(Problem::observed(format!("after the loss of all hosts, {first}")).about("files").fix(&with_keys));
     }
     gaps.extend(missing_files(cluster, &recorded));

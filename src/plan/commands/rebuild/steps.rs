@@ -17,7 +17,7 @@ use crate::plan::model::{Action, InstallAction, Plan, PlanKind, Refusal, Step};
 use crate::plan::preconditions::checks::disk_space;
 use crate::plan::preconditions::needs::{Gathered, PlanResult};
 use crate::plan::rules::PlanRule;
-use crate::units::{Problem, quorate};
+use crate::units::{Problem, fix, quorate};
 
 /// `findings` are those of preparing the installations. `arguments` repeat the restore.
 pub(crate) fn decide(
@@ -120,10 +120,10 @@ fn program_paths(setup: &MemberSetup) -> Vec<String> {
 fn warn_of_survivors(survey: &Survey<'_>, findings: &mut Findings) {
     let has_data = |member: &&SurveyedMember<'_>| member.facts().is_some_and(|facts| facts.data_dir.has_member);
     for member in survey.members.iter().filter(has_data).filter(|member| member.view.unfinished_rebuild().is_none()) {
-        findings.rule(PlanRule::BackupRebuilds).member(&member.view.name).warn(format!(
-            "it still has data. The restore stops it, and replaces that by the backup. {} shows how to keep it instead",
-            quorate!("status")
-        ));
+        findings.rule(PlanRule::BackupRebuilds).member(&member.view.name).warn(
+            Problem::observed("it still has data. The restore stops it, and replaces that by the backup")
+                .fix(fix!(quorate!("status"), " shows how to keep it instead")),
+        );
     }
 }
 

@@ -17,9 +17,8 @@ use crate::plan::preconditions::checks::hosts::check_certificate_files;
 use crate::plan::preconditions::checks::{health, restart, safe_start};
 use crate::plan::preconditions::preparation::settings::at_start;
 use crate::plan::rules::PlanRule;
-use crate::spec::listed;
 use crate::spec::model::Member;
-use crate::units::{Fix, HIDDEN, Problem, fix, quorate};
+use crate::units::{Fix, HIDDEN, Problem, fix, listed, quorate};
 
 /// The voters of the cluster that has lost its quorum.
 pub struct Voters {
@@ -338,10 +337,7 @@ pub fn compare_with_log(chosen: &Survivor<'_>, request: &RecoveryRequest, findin
 
 /// Warns of a declared member that is not added back, because its host cannot be reached.
 pub fn warn_left_out(member: &Member, findings: &mut Findings) {
-    let text = format!(
-        "it is not added back, because its host cannot be reached. Afterwards, give it a new `address` or set \
-         state = \"absent\", and run {}",
-        quorate!("apply")
-    );
+    let text = Problem::observed("it is not added back, because its host cannot be reached")
+        .fix(fix!("Afterwards, give it a new `address` or set state = \"absent\", and run ", quorate!("apply")));
     findings.rule(PlanRule::LostMembers).member(&member.name).warn(text);
 }

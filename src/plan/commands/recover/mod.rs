@@ -117,7 +117,7 @@ fn plan(
     plan.warnings.splice(..0, findings.warnings);
     if let Some(survivor) = &start.survivor {
         // These describe the cluster of one.
-        plan.checks.retain(|check| PlanRule::from_name(&check.rule).is_none_or(|rule| !is_about_health(rule)));
+        plan.checks.retain(|check| PlanRule::from_id(&check.rule).is_none_or(|rule| !is_about_health(rule)));
         plan.summary.leader = None;
         for rung in &mut plan.rungs {
             rung.steps = steps::with_forced_start(input, request, survivor, std::mem::take(&mut rung.steps));

@@ -120,12 +120,14 @@ fn check_kubernetes(restore: &KeyRestore, effects: &KeyEffects, findings: &mut F
         );
     }
     if written_terminating.count > 0 {
-        findings.rule(PlanRule::ObjectsStay).warn(format!(
-            "these objects already have a deletionTimestamp at revision {}, so Kubernetes deletes them again, \
-             and a namespace with everything in it: {written_terminating}. To find an earlier revision, run {}",
-            restore.source.revision,
-            quorate!("backup", "log", options(&restore.filter))
-        ));
+        findings.rule(PlanRule::ObjectsStay).warn(
+            Problem::observed(format!(
+                "these objects already have a deletionTimestamp at revision {}, so Kubernetes deletes them again, \
+             and a namespace with everything in it: {written_terminating}",
+                restore.source.revision
+            ))
+            .fix(fix!("To find an earlier revision, run ", quorate!("backup", "log", options(&restore.filter)))),
+        );
     }
     if !missing_namespaces.is_empty() {
         findings.rule(PlanRule::ObjectsStay).warn(format!(

@@ -164,7 +164,8 @@ pub fn cancel(
         return Err(findings.refusals);
     }
     if survey.stopped().next().is_some() {
-        let text = format!("some members are down and stay down; start them afterward with {}", quorate!("apply"));
+        let text = Problem::observed("some members are down and stay down")
+            .fix(fix!("Start them afterward with ", quorate!("apply")));
         findings.rule(PlanRule::MembersDown).warn(text);
     }
     let steps = cancel_steps(note);

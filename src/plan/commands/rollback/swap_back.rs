@@ -23,7 +23,7 @@ use crate::plan::steps::summary::{clients, rung};
 use crate::plan::steps::upgrade::{self, StepInputs, cluster_gates, health_gates_by_name, member_gates};
 use crate::plan::steps::{bring_up, rolling, settle};
 use crate::spec::model::{OnFailure, Toggle};
-use crate::units::{Problem, Version};
+use crate::units::{Problem, RuleId, Version};
 
 /// A member to roll back, and how.
 struct MemberRollback<'a> {
@@ -127,7 +127,7 @@ fn check(
     findings.refusals.retain(|refusal| !is_fixed_by_rollback(refusal));
     if survey.leader().is_none() {
         // Drop the health check's note about starting all stopped members as they are, which this plan does not do.
-        findings.checks.retain(|check| !check.is(PlanRule::OneLeader));
+        findings.checks.retain(|check| check.rule != RuleId::from(PlanRule::OneLeader));
         if first_makes_quorum {
             findings.later(
                 PlanRule::OneLeader,

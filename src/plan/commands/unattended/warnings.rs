@@ -12,7 +12,7 @@ pub(crate) fn refuse_unread(plan: &Plan) -> Result<(), Vec<Refusal>> {
     let mut findings = Findings::default();
     for warning in plan.warnings.iter().filter(|warning| concerns(plan, warning) && !may_pass(warning)) {
         findings.rule(PlanRule::UnattendedWarning).member(warning.member.as_ref()).refuse(
-            Problem::observed(format!("{} ({})", warning.text.trim_end_matches('.'), warning.rule))
+            Problem::observed(format!("{} ({})", warning.observed.trim_end_matches('.'), warning.rule))
                 .expected("a person must read this warning before the job is done")
                 .fix(fix!("remove its cause, or do the job yourself with ", quorate!(plan.kind.command()))),
         );
@@ -24,7 +24,7 @@ pub(crate) fn refuse_unread(plan: &Plan) -> Result<(), Vec<Refusal>> {
 pub(crate) fn doubt_about_next_start(member: &SurveyedMember<'_>) -> Option<String> {
     let mut findings = Findings::default();
     restart::check(member, &mut findings);
-    findings.warnings.into_iter().next().map(|warning| warning.text)
+    findings.warnings.into_iter().next().map(|warning| warning.observed)
 }
 
 /// A job is planned as a pass over all members, and the steps of those that do not need it are dropped afterwards.

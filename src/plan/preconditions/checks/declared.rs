@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use crate::facts::urls::host_of;
 use crate::knowledge::{ConfigRuleKind, Effect, FlagState, Knowledge, Replacement};
 use crate::plan::base::findings::Findings;
-use crate::plan::rules::{PlanRule, RuleName};
+use crate::plan::rules::PlanRule;
 use crate::settings::{FEATURE_GATES, gates, older_form};
 use crate::spec::Takes;
 use crate::units::{Problem, Span, Version};
@@ -18,15 +18,9 @@ pub struct InvalidSetting {
     /// The option, with its value if the value is the problem.
     pub seen: String,
     /// The rule name, for `explain`.
-    pub rule: String,
+    pub rule: crate::units::RuleId,
     pub must: String,
     pub fix: String,
-}
-
-impl RuleName for &InvalidSetting {
-    fn rule_name(&self) -> &str {
-        &self.rule
-    }
 }
 
 /// Returns the declared options that would make `version` exit at startup.
@@ -40,7 +34,7 @@ pub fn invalid_settings(
         Some(InvalidSetting {
             option: option.clone(),
             seen: option.clone(),
-            rule: PlanRule::OptionRemoved.name().to_owned(),
+            rule: PlanRule::OptionRemoved.into(),
             must,
             fix,
         })
@@ -55,7 +49,7 @@ pub fn invalid_settings(
                     "{option}{}{why}",
                     settings.get(option).map(|value| format!(" = \"{value}\"")).unwrap_or_default()
                 ),
-                rule: rule.fact.name.clone(),
+                rule: (&rule.fact).into(),
                 must: rule.fact.what.clone(),
                 fix: rule.fact.fix.clone().unwrap_or_else(|| "correct or remove the option".to_owned()),
             });
@@ -73,7 +67,7 @@ pub fn check_all(
 ) {
     for invalid in invalid_settings(settings, version, knowledge) {
         let seen = format!("`settings` declares {}", invalid.seen);
-        findings.rule(&invalid).refuse(Problem::observed(seen).expected(invalid.must.clone()).fix(invalid.fix.clone()));
+        findings.rule(invalid.rule).refuse(Problem::new(invalid.must, seen).fix(invalid.fix));
     }
 }
 

@@ -2,14 +2,14 @@
 
 use crate::plan::model::Note;
 use crate::plan::rules::PlanRule;
-use crate::units::quorate;
+use crate::units::{Problem, fix, quorate};
 
 /// For the stage after which authentication and `client-cert-auth` are both on.
 pub fn warning() -> Note {
-    let text = format!(
+    let text = Problem::observed(
         "clients of the JSON gateway, such as Patroni and APISIX, will be locked out if their certificate has a \
-         common name. Give them one from {} first",
-        quorate!("cert", "client", "NAME", "-no-common-name")
-    );
-    Note::new(PlanRule::GatewayClients, text)
+         common name",
+    )
+    .fix(fix!("Give them one from ", quorate!("cert", "client", "NAME", "-no-common-name"), " first"));
+    Note::of(PlanRule::GatewayClients, text)
 }

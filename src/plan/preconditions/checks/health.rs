@@ -95,7 +95,7 @@ fn suggest_recovery(survey: &Survey<'_>, findings: &mut Findings) {
     }
     for refusal in &mut findings.refusals {
         if [HostReachable, MemberFound, MemberHasData, OneLeader].into_iter().any(|rule| refusal.is(rule)) {
-            refusal.extend_fix(fix!(". ", RECOVER_HINT));
+            refusal.extend_fix(fix!(". ", RECOVER_HINT()));
         }
     }
 }
@@ -246,7 +246,7 @@ pub fn check_links(survey: &Survey<'_>, findings: &mut Findings) {
     if let Err(health::NotMade::Unknown(why)) = &judged
         && survey.members.iter().all(|member| member.etcd().is_some())
     {
-        findings.rule(PlanRule::PeerLinks).warn(why);
+        findings.rule(PlanRule::PeerLinks).warn(why.as_str());
     }
     let expected = "all voters must be connected before one is stopped, or the others may have no quorum";
     findings.require(PlanRule::PeerLinks, None, judged, expected);

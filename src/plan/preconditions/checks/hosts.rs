@@ -52,7 +52,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings
         if path.left.contains(&member.view.name)
             && let Some(problem) = health::certificates::at_next_start(survey, member)
         {
-            findings.rule(PlanRule::CertificateValid).member(member.view).refuse(problem);
+            findings.rule(PlanRule::CaAtNextStart).member(member.view).refuse(problem);
         }
     }
     if cluster.tools == ToolPolicy::Keep {

@@ -8,6 +8,7 @@ use crate::plan::model::Refusal;
 use crate::plan::preconditions::checks::options;
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
+use crate::units::RuleId;
 
 pub(crate) fn refusals(cluster: &Cluster, member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Vec<Refusal> {
     let (Some(facts), Some(etcd)) = (member.facts(), member.etcd()) else { return Vec::new() };
@@ -21,7 +22,7 @@ pub(crate) fn refusals(cluster: &Cluster, member: &SurveyedMember<'_>, knowledge
     let exits = |refusal: &Refusal| {
         let mut rules = knowledge.config_rules(version);
         refusal.is(PlanRule::OptionRemoved)
-            || rules.any(|rule| rule.effect == Effect::Exits && rule.fact.name == refusal.rule)
+            || rules.any(|rule| rule.effect == Effect::Exits && refusal.rule == RuleId::from(&rule.fact))
     };
     findings.refusals.into_iter().filter(exits).collect()
 }

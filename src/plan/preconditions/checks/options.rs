@@ -49,7 +49,7 @@ pub fn check(
         check(Some(&rewritten), &mut remaining);
         let is_resolved_by_rewrite = |index: &usize| {
             let refusal = &findings.refusals[*index];
-            !remaining.refusals.iter().any(|other| other.rule == refusal.rule && other.seen == refusal.seen)
+            !remaining.refusals.iter().any(|other| other.rule == refusal.rule && other.observed == refusal.observed)
         };
         if let Some((index, change)) =
             (first..findings.refusals.len()).rfind(is_resolved_by_rewrite).zip(rewritten.change)

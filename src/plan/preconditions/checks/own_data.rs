@@ -65,6 +65,6 @@ pub fn check_data_cluster_ids(survey: &Survey<'_>, findings: &mut Findings) {
                 "a member must start on its own cluster's data, or it would serve stale or wrong keys to \
                  clients, or fail to start",
             )
-            .fix(FOREIGN_DATA_HINT),
+            .fix(FOREIGN_DATA_HINT()),
     );
 }

@@ -352,11 +352,5 @@ fn warn_silent_change(change: &Change, survey: &Survey<'_>) -> Option<Note> {
         return None;
     }
     let affected_names = if names.len() == survey.members.len() { "all members".to_owned() } else { names.join(", ") };
-    let source = change.fact.sources.first().map(ToString::to_string);
-    Some(Note {
-        rule: change.fact.name.clone(),
-        member: None,
-        text: format!("{} ({affected_names})", change.fact.what),
-        source,
-    })
+    Some(Note::of_fact(&change.fact, format!("{} ({affected_names})", change.fact.what)))
 }

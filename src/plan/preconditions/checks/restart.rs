@@ -48,7 +48,7 @@ fn check_inheritance(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let (Some(host), Some(etcd)) = (member.host(), member.etcd()) else { return };
     let surroundings = &host.vitals.surroundings;
     if let Some(url) = host.vitals.cut_off_by_proxy.iter().find(|url| surroundings.next_proxies.divert(url)) {
-        return findings.rule(PlanRule::NextStart).member(member.view).refuse(
+        return findings.rule(PlanRule::ProxySparesPeers).member(member.view).refuse(
             Problem::new("a restarted member must reach its peers", format!("its proxy does not reach {url}"))
                 .fix("add the addresses of all members to its NO_PROXY, or remove the proxy. Then restart the member"),
         );
@@ -56,12 +56,12 @@ fn check_inheritance(member: &SurveyedMember<'_>, findings: &mut Findings) {
     if surroundings.inherited.is_empty() {
         return;
     }
-    let changes = crate::spec::listed(surroundings.inherited.iter().map(String::as_str));
+    let changes = crate::units::listed(surroundings.inherited.iter().map(String::as_str));
     let observed = format!("its next start gets {changes}, which the running process does not have");
     let mut peer_urls =
         etcd.members.iter().filter(|entry| entry.id != etcd.member_id).flat_map(|entry| &entry.peer_urls);
     match peer_urls.find(|url| surroundings.next_proxies.divert(url) && !surroundings.proxies.divert(url)) {
-        Some(url) => findings.rule(PlanRule::NextStart).member(member.view).refuse(
+        Some(url) => findings.rule(PlanRule::ProxySparesPeers).member(member.view).refuse(
             Problem::new(
                 "a restarted member must reach its peers",
                 format!("{observed}. It would connect to {url} through that proxy"),

@@ -9,9 +9,8 @@ use crate::health::identity::moved;
 use crate::plan::base::findings::Findings;
 use crate::plan::model::{Note, Refusal};
 use crate::plan::rules::PlanRule;
-use crate::spec::listed;
 use crate::spec::model::Cluster;
-use crate::units::{BranchId, Problem, Timestamp};
+use crate::units::{BranchId, Problem, Timestamp, listed};
 
 /// What a store has under a cluster's name.
 pub(crate) struct StoredRecords {
@@ -152,9 +151,9 @@ pub(crate) fn warn_of_choice_by_backup(found: &Identification) -> Option<Note> {
     let text = format!(
         "the cluster has forked. This backup is of {}, and lacks the writes to {}",
         describe_branch_history(found.record.as_ref()?),
-        listed(others.iter().map(String::as_str))
+        listed(others.iter())
     );
-    Some(Note::new(PlanRule::ClusterIdentity, text))
+    Some(Note::of(PlanRule::ClusterIdentity, text))
 }
 
 /// Names the members on record that the plan neither stops nor restores.
@@ -171,7 +170,7 @@ pub(crate) fn warn_of_old_members(cluster: &Cluster, inventory: &Inventory) -> O
     let text = format!(
         "these old members could not be reached or have no quorum, and are not stopped: {}. Keep them off, or two \
          clusters may take writes. If this is a drill, restore with -as-copy instead",
-        listed(each.iter().map(String::as_str))
+        listed(each.iter())
     );
-    Some(Note::new(PlanRule::MemberNotDeclared, text))
+    Some(Note::of(PlanRule::MemberNotDeclared, text))
 }

@@ -11,9 +11,8 @@ use crate::facts::urls::host_of;
 use crate::health::member_list::newest;
 use crate::plan::model::{Note, Plan, StageSubject};
 use crate::plan::rules::PlanRule;
-use crate::spec::listed;
 use crate::spec::model::Cluster;
-use crate::units::{Sha256, Version};
+use crate::units::{Sha256, Version, listed};
 
 type Values = BTreeMap<Topic, String>;
 
@@ -112,9 +111,9 @@ pub(crate) fn undone_runs(
             run.who,
             run.controller,
             run.at.whole_second(),
-            listed(changes.iter().map(String::as_str))
+            listed(changes.iter())
         );
-        Note::new(PlanRule::SpecCurrent, text)
+        Note::of(PlanRule::SpecCurrent, text)
     };
     undone.into_iter().map(warning).collect()
 }

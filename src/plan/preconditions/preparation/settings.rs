@@ -16,7 +16,7 @@ use crate::plan::base::transition::Transition;
 use crate::plan::rules::PlanRule;
 use crate::settings::{RequiredOptions, Rewrite, rewrite};
 use crate::spec::model::{Cluster, SettingsPolicy};
-use crate::units::{MemberName, Sha256, Version, quorate};
+use crate::units::{MemberName, Problem, Sha256, Version, fix, quorate};
 
 /// Returns the member's facts with the options of its next start, if those differ from the running ones.
 pub fn at_start(facts: &MemberFacts) -> Cow<'_, MemberFacts> {
@@ -85,10 +85,11 @@ pub fn warn_not_restarted(
         return;
     }
     for member in members.iter().filter(|member| is_left(member)).filter(differs) {
-        let text = format!(
-            "it lacks some of the declared options; run {} again after this run to restart it with them",
-            quorate!("apply")
-        );
+        let text = Problem::observed("it lacks some of the declared options").fix(fix!(
+            "Run ",
+            quorate!("apply"),
+            " again after this run to restart it with them"
+        ));
         findings.rule(PlanRule::SettingsAsDeclared).member(member.view).warn(text);
     }
 }

@@ -21,12 +21,7 @@ pub fn build(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, steps: V
     let upgrade = if path.is_downgrade() { None } else { known };
     let mut advisories = upgrade.map_or_else(Vec::new, |rung| {
         rung.advisories_for(&path.to)
-            .map(|advisory| Note {
-                rule: advisory.fact.name.clone(),
-                member: None,
-                text: advisory.fact.what.clone(),
-                source: advisory.fact.sources.first().map(ToString::to_string),
-            })
+            .map(|advisory| Note::of_fact(&advisory.fact, advisory.fact.what.as_str()))
             .chain(requirements::general_changes(rung, path, survey))
             .collect()
     });
@@ -36,7 +31,7 @@ pub fn build(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, steps: V
             "hold_before has no effect here: a change within {from} has no point of no return, so the run does not \
              pause"
         );
-        advisories.push(Note::new(PlanRule::NothingToHoldBefore, text));
+        advisories.push(Note::of(PlanRule::NothingToHoldBefore, text));
     }
     let no_return = if path.left.is_empty() {
         None

@@ -38,7 +38,10 @@ fn another_build_of_the_old_version_is_found_under_its_digest() {
 fn a_backup_that_is_kept_is_named() {
     let far = rollback_of(kept(healthy("3.3.27"), "3.1.20")).to("3.1.20").backed_up_on("3.1.20");
     let refused = far.result().unwrap_err().remove(0);
-    assert!(refused.fix.contains("`quorate restore 20260102T030000Z-aaaaaaaa` to return to the data"), "{refused:?}");
+    assert!(
+        refused.joined_fix().contains("`quorate restore 20260102T030000Z-aaaaaaaa` to return to the data"),
+        "{refused:?}"
+    );
     let choices = rollback_of(completed("3.1.20", "3.2.32")).to("3.1.20").backed_up_on("3.1.20").choices();
     assert!(choices.contains("restore the last backup of 3.1"), "{choices}");
 }

@@ -55,7 +55,7 @@ impl Fleet {
         let loaded = load_spec(dir, inputs)?;
         let mut spec = loaded.spec;
         let labeled = spec.placement.iter().map(|(name, placement)| (name, &placement.labels));
-        let names = selection.apply(labeled.collect()).map_err(SessionError::Cluster)?;
+        let names = selection.apply(labeled.collect()).map_err(|why| SessionError::Cluster(why.into()))?;
         let registry = Arc::new(Registry::new(&spec));
         let mut by_name: BTreeMap<_, _> =
             spec.clusters.into_iter().map(|cluster| (cluster.name.clone(), cluster)).collect_map();

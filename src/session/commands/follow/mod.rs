@@ -85,7 +85,7 @@ pub(crate) enum ServiceEvent {
     Problem {
         task: Task,
         message: String,
-        todo: Vec<String>,
+        todo: Vec<Fix>,
     },
 }
 
@@ -128,7 +128,7 @@ pub(crate) enum Task {
 
 impl ServiceEvent {
     pub fn problem(task: Task, problem: Problem) -> Self {
-        Self::Problem { task, message: problem.observed, todo: Fix::texts(&problem.fixes) }
+        Self::Problem { task, message: problem.observed, todo: problem.fixes }
     }
 }
 
@@ -201,9 +201,7 @@ async fn retry<T>(host: &impl Host, task: Task, attempt: impl AsyncFn() -> Resul
 
 fn advised(error: SessionError) -> Problem {
     let SessionError::Refused(refusals) = error else { return error.problem() };
-    let (seen, advice): (Vec<_>, Vec<_>) =
-        refusals.into_iter().map(|refusal| (refusal.seen.clone(), refusal.typed_fix())).unzip();
-    Problem::observed(seen.join("; ")).fixes(advice)
+    Problem::merge(&refusals)
 }
 
 /// Calls the store, which blocks, on another thread.

@@ -112,7 +112,7 @@ impl RehearseError {
             }
             Self::WorkerLost { .. } => (CommandRule::MachineFit, fix!("check this machine's memory, then try again")),
             Self::Session(_) | Self::Certificates(_) | Self::Interrupted { .. } => {
-                (CommandRule::StepDone, fix!("run ", quorate!("rehearse"), " again"))
+                (CommandRule::RehearsalFinished, fix!("run ", quorate!("rehearse"), " again"))
             }
         }
     }

@@ -47,7 +47,7 @@ impl Session {
             let mut provenance = Provenance::default();
             provenance.exposed.extend(from_host.iter().map(|version| ((*version).clone(), SandboxGap::NoMounts)));
             for warning in provenance.check_runs(&self.cluster, from_host).map_err(SessionError::Refused)? {
-                events(Event::Notice { text: format!("{} ({})", warning.text, warning.rule) });
+                events(Event::notice(format!("{} ({})", warning.observed, warning.rule)));
             }
         }
         Ok(Programs { releases, is_confined })

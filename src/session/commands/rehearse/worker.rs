@@ -311,8 +311,8 @@ impl Worker {
 
 /// Leaves out the hints, because their commands would act on the live cluster.
 fn describe(error: SessionError) -> String {
-    let SessionError::Refused(refusals) = error else { return error.explain().seen };
-    let reasons: BTreeSet<String> = refusals.iter().map(|one| format!("{} ({})", one.seen, one.rule)).collect();
+    let SessionError::Refused(refusals) = error else { return error.explained().observed };
+    let reasons: BTreeSet<String> = refusals.iter().map(|one| format!("{} ({})", one.observed, one.rule)).collect();
     format!("the plan was refused: {}", Vec::from_iter(reasons).join("; "))
 }
 

@@ -63,12 +63,12 @@ impl Session {
             return;
         }
         let published = match load_signing_key(&self.trust()) {
-            Ok(key) => self.branches_by_name().publish(own, key.as_ref()).map_err(|error| error.with_inline_hints()),
-            Err(error) => Err(error.with_inline_hints()),
+            Ok(key) => self.branches_by_name().publish(own, key.as_ref()).map_err(|error| error.problem()),
+            Err(error) => Err(error.problem()),
         };
         if let Err(error) = published {
-            let text = format!("the store does not show this branch of the cluster until its next backup: {error}");
-            events(Event::Notice { text });
+            let text = error.context("the store does not show this branch of the cluster until its next backup");
+            events(Event::notice(text));
         }
     }
 }

@@ -163,7 +163,7 @@ impl Session {
 }
 
 fn report_unmarked(error: &dyn std::error::Error, events: Events<'_>) {
-    events(Event::Notice { text: format!("cannot record the cluster's identity on a host: {error}") });
+    events(Event::notice(format!("cannot record the cluster's identity on a host: {error}")));
 }
 
 fn has_data(inventory: &Inventory) -> bool {

@@ -198,13 +198,7 @@ fn a_creation_is_done_once_its_members_served_together() {
     let released = EffectResult::failed("no member came up: m1", Vec::new());
     assert_eq!(released.failure_cause(), cause);
     assert_eq!(EffectResult::failed("m1", Vec::new()).failure_cause(), None);
-    let result = EffectResult::Failed {
-        reason: "m1".to_owned(),
-        log: Vec::new(),
-        todo: Vec::new(),
-        cause,
-        typed: Default::default(),
-    };
+    let result = EffectResult::Failed { reason: "m1".to_owned(), log: Vec::new(), todo: Vec::new(), cause };
     journal.append(Entry::Outcome { step: starts, effect, result, took_ms: 1 }).unwrap();
     assert_eq!(runs.session().creation(), Creation::CutOff);
     journal.append(Entry::StepDone { step: starts, leader: None, waited_ms: 1 }).unwrap();

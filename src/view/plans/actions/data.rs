@@ -3,8 +3,8 @@
 use super::{Description, Marker, member_list, names_or_count};
 use crate::plan::model::{BackupAction, FIRST_KEY, FirstWrite, Moment, Plan, RaftSnapshots};
 use crate::spec::model::Verify;
-use crate::units::MemberName;
-use crate::view::terminal::words::{count, grouped, listed, span};
+use crate::units::{MemberName, listed};
+use crate::view::terminal::words::{count, grouped, span};
 
 pub(super) fn back_up(action: &BackupAction) -> Description {
     let member = &action.member;

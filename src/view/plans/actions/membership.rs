@@ -3,9 +3,9 @@
 use super::{Description, Marker};
 use crate::facts::settings::SettingsChange;
 use crate::plan::model::{MembershipAction, MembershipChange, MembershipOperation, PeerUrlChange, Plan, Retirement};
-use crate::units::MemberName;
+use crate::units::{MemberName, listed};
 use crate::view::plans::phrases::joined;
-use crate::view::terminal::words::{count, listed, names};
+use crate::view::terminal::words::{count, names};
 
 /// Returns each changing member with its diff marker.
 pub fn changed_members(plan: &Plan) -> Vec<(&'static str, &MemberName)> {

@@ -1,14 +1,15 @@
 //! Describes the replacement of `etcdctl` and `etcdutl`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use super::{Description, Marker};
 use crate::plan::model::{Action, ToolChange, ToolSource};
-use crate::units::{Version, const_fix};
-use crate::view::terminal::words::listed;
+use crate::units::{Version, listed, quorate};
 
-const UNDO: &str =
-    const_fix!("the tools follow the version: ", quorate!("rollback"), " restores the previous ones with it").text;
+static UNDO: LazyLock<String> = LazyLock::new(|| {
+    format!("the tools follow the version: {} restores the previous ones with it", quorate!("rollback"))
+});
 
 pub fn of_action(action: &Action) -> &[ToolChange] {
     match action {
@@ -28,7 +29,7 @@ pub(super) fn describe(tools: &[ToolChange]) -> Description {
         summary: format!("{work} tools of {}", listed(&members(tools))),
         headline: changes(tools).join("; "),
         marker: Some(Marker::Changes),
-        undo: Some(UNDO),
+        undo: Some(UNDO.as_str()),
         ..Description::titled("replace", "tools")
     }
 }

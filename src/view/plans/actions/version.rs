@@ -2,8 +2,8 @@
 
 use super::{Description, Marker, member_list, names_or_count};
 use crate::plan::model::{BinaryRepair, DowngradeOrder, Plan, ReleasePin};
-use crate::units::{MemberName, Minor, Verification, Version};
-use crate::view::terminal::words::{listed, span};
+use crate::units::{MemberName, Minor, Verification, Version, listed};
+use crate::view::terminal::words::span;
 
 pub(super) fn stage(
     plan: &Plan,

@@ -106,7 +106,7 @@ fn every_plan_is_well_formed_and_lists_its_steps_in_order() {
             assert!(shown.contains(&check.text), "{}", check.text);
         }
         for rung in &plan.rungs {
-            assert!(rung.advisories.iter().all(|note| shown.contains(&note.text)));
+            assert!(rung.advisories.iter().all(|note| shown.contains(&note.observed)));
             if let Some(no_return) = &rung.no_return {
                 assert!(shown.contains("Point of no return:") && shown.contains(&no_return.after));
             }

@@ -14,7 +14,7 @@ log "a proxy that the members would inherit"
 pids=$(each_lab_host on_host_first 'pgrep -x etcd')
 each_lab_host on_host_first 'systemctl set-environment HTTP_PROXY=http://user:hush@127.0.0.1:9'
 run_expect 1 quorate restart -auto-approve
-assert_contains "$OUT$ERR" next-start
+assert_contains "$OUT$ERR" proxy-spares-peers
 assert_contains "$OUT$ERR" NO_PROXY
 assert_not_contains "$OUT$ERR" hush
 assert_eq "$(each_lab_host on_host_first 'pgrep -x etcd')" "$pids" "the processes"

@@ -34,7 +34,7 @@ for host in h1 h2 h3; do
   tar -C "$WORK/pki/$host" --mtime=yesterday -cf - new-ca.crt peer.crt peer.key |
     on_host "$host" 'cd /etc/etcd/pki && tar -xf - && cat new-ca.crt >>ca.crt && chown etcd: ./*'
 done
-is_critical certificate-valid
+is_critical ca-at-next-start
 assert_contains "$ERR" "loaded at the start"
 run_expect 2 quorate status
 assert_contains "$OUT" "tolerates no further failure"
@@ -48,7 +48,7 @@ on_host h2 'cd /etc/systemd/system && sed -i -e "1i # Ansible managed" -e "s,^Ex
   systemctl daemon-reload'
 sed -i 's/settings *= "rewrite"/settings = "keep"/' "$SPEC/cluster.hcl"
 run_expect 2 quorate drift -json
-assert_contains "$OUT" '"check":"start-permitted"'
+assert_contains "$OUT" '"check":"options-at-next-start"'
 run_expect 1 quorate apply -auto-approve
 assert_contains "$ERR" "(option-removed)"
 sed -i 's/settings = "keep"/settings = "rewrite"/' "$SPEC/cluster.hcl"
@@ -60,7 +60,7 @@ wait_for 20 "the cluster is well" quorate status
 log "a proxy for the next start, and then for the process"
 on_host h3 'mkdir -p /etc/systemd/system/etcd.service.d &&
   printf "[Service]\nEnvironment=HTTPS_PROXY=http://127.0.0.1:9\n" >/etc/systemd/system/etcd.service.d/proxy.conf && systemctl daemon-reload'
-is_critical start-permitted
+is_critical proxy-spares-peers
 on_host h3 'systemctl restart --no-block etcd'
 names_running_proxy() {
   quorate status >"$WORK/status" 2>&1 || true

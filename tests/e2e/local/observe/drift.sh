@@ -64,8 +64,8 @@ settings() {
   sed -i '$s/.*/--force-new-cluster/' "$SPEC/members/m1/args"
   found next-start=m1 no-forced-cluster=m1
   sed -i '$s/.*/--log-level=debug/' "$SPEC/members/m1/args"
-  found start-permitted=m1
-  assert_eq "$(finding_field start-permitted subject)" option-removed "the planner's rule"
+  found options-at-next-start=m1
+  assert_eq "$(finding_field options-at-next-start subject)" option-removed "the planner's rule"
   sed -i '$d' "$SPEC/members/m1/args"
   drift 0
 }

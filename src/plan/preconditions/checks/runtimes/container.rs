@@ -62,7 +62,7 @@ fn refuse(member: &SurveyedMember<'_>, problem: &LaunchProblem, findings: &mut F
     findings.rule(PlanRule::ContainerReplaceable).member(member.view).refuse(
         Problem::observed(problem.to_string())
             .expected("quorate must be able to replace the member's container, with another image and the same data")
-            .fix(problem.hints().join("; ")),
+            .fixes(problem.fixes()),
     );
 }
 

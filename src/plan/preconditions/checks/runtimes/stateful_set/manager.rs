@@ -6,9 +6,8 @@ use crate::plan::base::findings::Findings;
 use crate::plan::model::{Action, Plan};
 use crate::plan::preconditions::images::images_for;
 use crate::plan::rules::PlanRule;
-use crate::spec::listed;
 use crate::spec::model::Cluster;
-use crate::units::image;
+use crate::units::{image, listed};
 
 pub(super) fn warn(plan: &Plan, cluster: &Cluster, inventory: &Inventory, set: &SetFacts, findings: &mut Findings) {
     if let Some(scripts) = set.scripts
@@ -24,11 +23,12 @@ pub(super) fn warn(plan: &Plan, cluster: &Cluster, inventory: &Inventory, set: &
         Some(SetManager::Flux) => Some("Flux manages this StatefulSet. Use `flux suspend` during the run"),
         Some(SetManager::Operator { .. }) | None => None,
     };
-    let changes = listed(changes_at_source(plan, cluster, inventory, set).iter().map(String::as_str));
+    let at_source = changes_at_source(plan, cluster, inventory, set);
+    let changes = listed(&at_source);
     let text = match pause {
-        None if changes.is_empty() => return,
+        None if at_source.is_empty() => return,
         None => format!("applying the StatefulSet's manifest again undoes the run, unless you {changes} there"),
-        Some(pause) if changes.is_empty() => pause.to_owned(),
+        Some(pause) if at_source.is_empty() => pause.to_owned(),
         Some(pause) => {
             format!("{pause}. The next sync undoes the run, unless you then {changes} in its values or manifest")
         }

@@ -83,8 +83,8 @@ fn review(
         let present = inventory.without_absent(cluster);
         let survey = Survey::from_inventory(&present);
         if let Some(problem) = survey.members.iter().find_map(|member| template_kept(cluster, member).ok()?.pop()) {
-            let fix = problem.own_fix().unwrap_or_default();
-            findings.rule(PlanRule::StatefulSetOwner).warn(format!("{}: {fix}", problem.observed));
+            let fix = problem.joined_fix();
+            findings.rule(PlanRule::StatefulSetOwner).warn(crate::units::Problem::observed(&problem.observed).fix(fix));
             plan.differences_left += 1;
         }
     } else {

@@ -7,8 +7,7 @@ use crate::plan::base::findings::Findings;
 use crate::plan::model::{Action, MembershipChange, Plan};
 use crate::plan::preconditions::checks::runtimes::container::BYPASS_SCRIPT_IN_CHART;
 use crate::plan::rules::PlanRule;
-use crate::spec::listed;
-use crate::units::{MemberName, Problem, fix, quorate};
+use crate::units::{MemberName, Problem, fix, listed, quorate};
 
 const EXPECTED: &str = "no script may delete a member's data or change the member list during a run";
 const WITHOUT_RESTART: &str = "set the StatefulSet's updateStrategy to OnDelete, so that no pod restarts";
