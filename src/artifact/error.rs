@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use super::Platform;
-use crate::units::{Fix, Hinted, Version};
+use crate::units::Version;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ArtifactError {
@@ -13,7 +13,7 @@ pub enum ArtifactError {
     /// A source serves something that must not be installed. Later sources are not tried, because the user has to
     /// investigate.
     #[error("{source_name}: refused: {reason}")]
-    Refused { source_name: String, reason: String, fix: String },
+    Refused { source_name: String, reason: String },
     #[error(
         "there are no etcd releases for {0}: the supported platforms are linux on amd64, arm64, ppc64le, s390x, 386 \
          and arm"
@@ -21,17 +21,6 @@ pub enum ArtifactError {
     UnknownPlatform(Platform),
     #[error("{}: {reason}", .path.display())]
     Cache { path: PathBuf, reason: String },
-}
-
-impl Hinted for ArtifactError {
-    fn fixes(&self) -> Vec<Fix> {
-        let hint: &str = match self {
-            Self::NoSource { attempts, .. } => hint(attempts),
-            Self::Refused { fix, .. } => fix,
-            _ => return Vec::new(),
-        };
-        vec![hint.into()]
-    }
 }
 
 /// A source that was tried, and the result.
@@ -49,13 +38,4 @@ impl fmt::Display for Attempt {
 
 fn list(attempts: &[Attempt]) -> String {
     attempts.iter().map(|attempt| format!("\n  {attempt}")).collect()
-}
-
-fn hint(attempts: &[Attempt]) -> &'static str {
-    if attempts.is_empty() {
-        "declare a source in a `release` block with a `url`"
-    } else {
-        "check that the version exists and that a source is reachable, or declare another source in a `release` \
-         block with a `url`, which may be a file:// path"
-    }
 }

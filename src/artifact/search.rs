@@ -277,7 +277,6 @@ impl<'a> Search<'a> {
             return Err(ArtifactError::Refused {
                 source_name: wanted.name.clone(),
                 reason: "it is a directory, but `sha256` is the digest of an archive".into(),
-                fix: "point the source at the .tar.gz file, or remove `sha256` and `sha256sums`".into(),
             });
         }
         let path = path.to_owned();
@@ -378,9 +377,6 @@ impl<'a> Search<'a> {
             None => Err(ArtifactError::Refused {
                 source_name: wanted.name.clone(),
                 reason: format!("{sums_name} does not list {own}"),
-                fix:
-                    "check that the file belongs to this release, or pin its digest with `sha256` in the release block"
-                        .into(),
             }),
         }
     }
@@ -392,11 +388,9 @@ impl<'a> Search<'a> {
     ) -> Result<BTreeMap<String, Binary>, ArtifactError> {
         match result {
             Ok(Ok(binaries)) => Ok(binaries),
-            Ok(Err(UnpackError::Content(reason))) => Err(ArtifactError::Refused {
-                source_name: wanted.name.clone(),
-                reason,
-                fix: format!("check the file at that source: it must be etcd {} for {}", self.version, self.platform),
-            }),
+            Ok(Err(UnpackError::Content(reason))) => {
+                Err(ArtifactError::Refused { source_name: wanted.name.clone(), reason })
+            }
             Ok(Err(UnpackError::Local(error))) => Err(self.cache_error(&error)),
             Err(error) => Err(self.cache_error(&std::io::Error::other(error))),
         }
@@ -459,6 +453,5 @@ fn wrong_digest(wanted: &ResolvedSource, actual: Sha256, expected: Sha256, check
         reason: format!(
             "its sha256 is {actual}, but {origin} is {expected}: the archive is corrupt, truncated or has been replaced"
         ),
-        fix: "compare it with the digest on etcd's release page, then fetch it again or use another source".into(),
     }
 }

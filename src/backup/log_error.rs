@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use crate::units::{Fix, Hinted, Revision, Timestamp, fix, quorate};
 
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum LogError {
     #[error("there is no change log with a base backup")]
     NoLog,
@@ -37,7 +36,6 @@ pub enum LogError {
 
 /// What is wrong with a segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Flaw {
     #[error("it is truncated")]
     Truncated,

@@ -37,8 +37,7 @@ pub(crate) use formats::identities::Identities;
 #[cfg(test)]
 pub use formats::manifest::list;
 pub use formats::manifest::{Listing, Manifest, StoredBackup, find, has_manifest};
-pub(crate) use formats::opened::PlainCopy;
-pub use formats::opened::{BackupFile, Opened};
+pub(crate) use formats::opened::{BackupFile, Opened, PlainCopy};
 #[cfg(any(test, feature = "sim"))]
 pub use formats::pack::Packed;
 pub use formats::removed::removed_members;
@@ -52,8 +51,7 @@ pub(crate) use pruning::why_not_counted;
 pub(crate) use rename::rename;
 pub(crate) use repository::{Occasion, PendingBackup, Repository};
 pub use restoring::assemble::{Assembled, Assembly, assemble};
-pub(crate) use restoring::examine::{ExamineBy, examine};
-pub use restoring::examine::{Examined, ExaminedV3};
+pub(crate) use restoring::examine::{ExamineBy, Examined, ExaminedV3, examine};
 pub(crate) use restoring::export::{export, export_files};
 pub(crate) use restoring::key_scan::scan_keys;
 pub(crate) use restoring::open::open_path;

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::exit::Exit;
 use super::screen::{Format, Screen};
+use crate::drift::trouble::Trouble;
 use crate::plan::model::Refusal;
 use crate::session::frontend::ApplyError;
 use crate::session::{CommandRule, Session, SessionError};
@@ -15,7 +16,6 @@ use crate::view::{
     Again, diagnostics_json, diagnostics_text, error_json, failure_text, refusals_json, refusals_text, stale_json,
     stale_plan_text,
 };
-use crate::watch::Trouble;
 
 pub enum Failure {
     /// The spec is invalid. Contains its errors and warnings.

@@ -8,12 +8,13 @@ use super::failure::{Failure, failure_of};
 use crate::backup::StoredBackup;
 use crate::execute::event::UnexpectedLines;
 use crate::session::{
-    CommandRule, Ran, Recorded, Records, Session, kept_backups, restored_at, rungs_before, unexpected_lines,
+    BackupSummary, CommandRule, Ran, Recorded, Records, Session, kept_backups, restored_at, rungs_before,
+    unexpected_lines,
 };
 use crate::state::State;
 use crate::units::{Hinted, Problem};
 use crate::view::{
-    Again, BackupSummary, ReportInput, ReportedBackup, Reporter, RunRecord, RunSummary, report_failed_text, report_html,
+    Again, ReportInput, ReportedBackup, Reporter, RunRecord, RunSummary, report_failed_text, report_html,
 };
 
 /// Returns the run with the given ID, or the latest run.

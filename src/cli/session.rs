@@ -15,13 +15,13 @@ use crate::execute::StopSignal;
 use crate::plan::model::Plan;
 use crate::session::fleet::Fleet;
 use crate::session::lock_wait::LockWait;
-use crate::session::{CommandRule, Records, Session, SessionError, SpecCheck};
-pub use crate::session::{Events, Planned};
+use crate::session::{BackupSummary, CommandRule, Records, Session, SessionError, SpecCheck};
+pub(crate) use crate::session::{Events, Planned};
 use crate::spec::{Diagnostic, Inputs};
 use crate::state::StateError;
 use crate::units::{MemberName, fix, quorate};
 use crate::view::notes::lock_wait_text;
-use crate::view::{BackupSummary, diagnostics_text, stale_lock_text};
+use crate::view::{diagnostics_text, stale_lock_text};
 
 /// Builds the async runtime for commands that contact hosts. With two workers, one can compute digests while the other
 /// keeps connections alive. More would only cost memory.

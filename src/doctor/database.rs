@@ -5,8 +5,8 @@ use super::{DoctorFinding, DoctorInput, Measured};
 use crate::facts::inventory::KeyUsage;
 use crate::health::capacity;
 use crate::health::catalogue::DoctorCheck;
-use crate::health::causes::{Cure, CureStep, HostAction, RepairCommand};
-use crate::units::{Bytes, Problem, Span, quorate};
+use crate::health::causes::{Cure, CureStep, RepairCommand};
+use crate::units::{Bytes, HostAction, Problem, Span, quorate};
 
 /// etcd's alerts warn of a database that will be full within this time.
 const GROWTH_HORIZON: Span = Span::from_secs(4 * 3600);

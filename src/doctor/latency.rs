@@ -4,13 +4,13 @@
 
 use std::time::Duration;
 
-use super::{DoctorFinding, DoctorInput, Latency, Link, Measured, format_latency, names};
+use super::{DoctorFinding, DoctorInput, Latency, Link, Measured, format_latency};
 use crate::erased::Order as _;
 use crate::facts::survey::Survey;
 use crate::health::catalogue::{DoctorCheck, DoctorSeverity};
-use crate::health::causes::{Cure, CureStep, HostAction};
+use crate::health::causes::{Cure, CureStep};
 use crate::health::elections::{ELECTIONS_IN_WINDOW, SlowMember, slow_member};
-use crate::units::{MemberName, Problem, quorate};
+use crate::units::{HostAction, MemberName, Problem, listed, quorate};
 
 /// Limits for the 99th percentile.
 #[derive(Clone, Copy)]
@@ -113,7 +113,7 @@ fn round_trips(links: &[Link]) -> Vec<DoctorFinding> {
         let text = "check the route between their hosts for distance, congestion and packet loss";
         findings.push(DoctorFinding {
             problem: Problem::new(ROUND_TRIP.describe(), format!("round trip {}", latency.describe()))
-                .about(format!("the link between {} is slow", names(&members)))
+                .about(format!("the link between {} is slow", listed(&members)))
                 .under(DoctorCheck::RoundTrip),
             severity,
             cures: vec![Cure::of([CureStep::on_hosts(HostAction::RepairNetwork, &members, text)])],
@@ -194,7 +194,7 @@ fn slow_applies(members: &[Measured], slow: &[MemberName]) -> Option<DoctorFindi
     let text = "find the requests under \"took too long\" in the log. Page large reads, or add CPU";
     Some(DoctorFinding {
         problem: Problem::new("100 ms for each, by default", format!("{most} slow requests during the sample"))
-            .about(format!("requests are slow to apply on {}", names(&members)))
+            .about(format!("requests are slow to apply on {}", listed(&members)))
             .under(DoctorCheck::SlowApplies),
         severity: DoctorCheck::SlowApplies.severity(),
         cures: vec![Cure::of([CureStep::on_hosts(HostAction::ReadLog, &members, text)])],
@@ -220,7 +220,7 @@ fn clocks(members: &[Measured]) -> Option<DoctorFinding> {
             "within 1 s",
             format!("{} apart", format_latency(Duration::from_millis(spread.unsigned_abs()))),
         )
-        .about(format!("the clock of {} differs from the others", names(&members)))
+        .about(format!("the clock of {} differs from the others", listed(&members)))
         .under(DoctorCheck::Clocks),
         severity: DoctorCheck::Clocks.severity(),
         cures: vec![Cure::of([CureStep::on_hosts(

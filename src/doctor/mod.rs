@@ -131,7 +131,3 @@ pub(crate) fn examine(input: &DoctorInput<'_>, status: Status, keys: Result<Keys
     let sampled_ms = u64::try_from(input.window.as_millis()).unwrap_or(u64::MAX);
     DoctorReport { status, sampled_ms, findings, members, links, keys, exposure, unchecked }
 }
-
-fn names(members: &[MemberName]) -> String {
-    crate::units::listed(members)
-}

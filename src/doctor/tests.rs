@@ -65,8 +65,11 @@ impl Case {
     #[track_caller]
     fn finds(&self, expected: &[(DoctorCheck, DoctorSeverity, &str)]) -> DoctorReport {
         let report = self.report();
-        let found: Vec<_> =
-            report.findings.iter().map(|it| (it.problem.rule, it.severity, super::names(&it.members))).collect();
+        let found: Vec<_> = report
+            .findings
+            .iter()
+            .map(|it| (it.problem.rule, it.severity, crate::units::listed(&it.members)))
+            .collect();
         let expected: Vec<_> =
             expected.iter().map(|(check, severity, names)| (*check, *severity, (*names).to_owned())).collect();
         assert_eq!(found, expected, "{}", doctor_text(&report, true, Style::plain(100)));

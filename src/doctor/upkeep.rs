@@ -7,12 +7,12 @@ use crate::drift::memory::format_duration;
 use crate::facts::inventory::KeyUsage;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::catalogue::{DoctorCheck, DoctorSeverity};
-use crate::health::causes::{Cure, CureStep, HostAction, SpecEdit};
+use crate::health::causes::{Cure, CureStep};
 use crate::health::exposure::Exposure;
 use crate::health::pods::crowded_node;
 use crate::knowledge::{Defect, Weight};
 use crate::spec::model::ExposurePolicy;
-use crate::units::{Age, Problem, Version, quorate};
+use crate::units::{Age, HostAction, Problem, SpecEdit, Version, quorate};
 
 const RETENTION: &str = "auto-compaction-retention";
 const DEFAULT_BACKUP_AGE: Age = Age::from_days(1);

@@ -8,10 +8,12 @@ use crate::units::{ClusterName, MemberName};
 
 /// Identifies a finding across checks, regardless of its wording. A certificate that expires in 17 days is the same
 /// finding as when it expired in 18.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "Muted"))]
 pub struct Key {
     pub check: Check,
     pub member: Option<MemberName>,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub subject: String,
 }
 

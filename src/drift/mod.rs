@@ -40,9 +40,9 @@ use crate::diff::certificates::Observed;
 use crate::diff::{Aspect, Diff, obsolete};
 use crate::erased::Order as _;
 use crate::facts::inventory::Inventory;
-pub use crate::facts::log_damage::LogDamage;
+use crate::facts::log_damage::LogDamage;
 use crate::facts::survey::Survey;
-pub use crate::health::catalogue::{Check, Severity};
+pub(crate) use crate::health::catalogue::{Check, Severity};
 use crate::health::causes::{self, Cause, RunHistory};
 use crate::health::exposure::Exposure;
 use crate::health::{NotMade, one};
@@ -143,7 +143,7 @@ pub struct Drift {
     pub under_way: Option<String>,
     /// The findings that this run explains. No notification is sent about them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) muted: Vec<muting::Muted>,
+    pub(crate) muted: Vec<change::Key>,
     /// Every check and its outcome: the cluster's checks first, then each member's in the order of the spec.
     pub checks: Vec<CheckResult>,
     pub findings: Vec<Finding>,

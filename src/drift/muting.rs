@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
+use super::change::Key;
 use crate::drift::{Check, Drift, Finding, Severity};
 use crate::units::MemberName;
 
@@ -17,25 +16,9 @@ pub(crate) enum RunScope {
     Everything,
 }
 
-/// Names a finding that the run in progress explains.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub(crate) struct Muted {
-    check: Check,
-    member: Option<MemberName>,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    subject: String,
-}
-
-impl Muted {
-    fn of(finding: &Finding) -> Self {
-        Self { check: finding.rule, member: finding.member.clone(), subject: finding.subject.clone() }
-    }
-}
-
 impl Drift {
     pub(crate) fn is_muted(&self, finding: &Finding) -> bool {
-        self.muted.contains(&Muted::of(finding))
+        self.muted.contains(&Key::of(finding))
     }
 
     pub(crate) fn mute(&mut self, scope: &RunScope) {
@@ -43,7 +26,7 @@ impl Drift {
         let members: Vec<&MemberName> = match scope {
             RunScope::Nothing => return,
             RunScope::Everything => {
-                self.muted = self.findings.iter().map(Muted::of).collect();
+                self.muted = self.findings.iter().map(Key::of).collect();
                 return;
             }
             RunScope::Members(members) => members.iter().collect(),
@@ -66,7 +49,7 @@ impl Drift {
         let is_muted = |finding: &&Finding| {
             may_follow_from_a_run(finding.rule) && (finding.severity() == Severity::Warning || mutes_outages)
         };
-        self.muted = self.findings.iter().filter(is_muted).map(Muted::of).collect();
+        self.muted = self.findings.iter().filter(is_muted).map(Key::of).collect();
     }
 }
 

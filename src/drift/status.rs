@@ -230,12 +230,6 @@ fn quorum(survey: &Survey<'_>) -> Option<Quorum> {
     })
 }
 
-/// Returns the database size at which a member stops accepting writes, or `None` if there is no limit or it is unknown.
-/// Versions before 3.0 have no database and no such option.
-pub fn quota(member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Option<Bytes> {
-    capacity::running_quota(member, knowledge)
-}
-
 fn role(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Role {
     match member.status {
         MemberState::HostUnknown { .. } if member.is_behind_endpoint() => Role::BehindEndpoint,
@@ -334,7 +328,7 @@ fn member(cluster: &Cluster, survey: &Survey<'_>, member: &SurveyedMember<'_>, k
         revision: etcd.and_then(|etcd| etcd.revision),
         db_size: etcd.and_then(|etcd| etcd.db_size),
         db_size_in_use: etcd.and_then(|etcd| etcd.db_size_in_use),
-        quota: quota(member, knowledge),
+        quota: capacity::running_quota(member, knowledge),
         alarms: alarms(survey, member),
         runs_by: member.host().and_then(|host| host.service()?.describe_status(facts.is_some())),
         pid: process.map(|process| process.pid),

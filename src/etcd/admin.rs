@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::stream::{self, StreamExt as _};
 
 use super::{
-    Accounts, Alarm, AuthRequest, Client, Consistency, EtcdError, HashKv, KeyDigest, MemberList, MemberRequest,
+    Accounts, Alarm, AuthRequest, Client, Consistency, EtcdError, HashKv, KeyDigest, ListedMember, MemberRequest,
     StatusAnswer, V2Content, V2Tree, VersionAnswer,
 };
 use crate::units::{MemberId, Minor, RaftIndex, Revision, interface};
@@ -35,7 +35,7 @@ interface! {
         async fn close(&self) => Client::close(self).await;
         async fn version(&self) -> Result<VersionAnswer, EtcdError> => Client::version(self).await;
         async fn status(&self) -> Result<StatusAnswer, EtcdError> => Client::status(self).await;
-        async fn member_list(&self) -> Result<MemberList, EtcdError> => Client::member_list(self).await;
+        async fn member_list(&self) -> Result<Vec<ListedMember>, EtcdError> => Client::member_list(self).await;
         async fn replicated_indexes(&self) -> Result<BTreeMap<MemberId, RaftIndex>, EtcdError>
             => Client::replicated_indexes(self).await;
         /// Like [`Self::change_members`], for etcd 2.3, which has neither gRPC nor learners.

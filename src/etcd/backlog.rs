@@ -77,7 +77,7 @@ fn send_batches(
     let start = *revisions.start();
     let compacted = db.compacted()?;
     if compacted > start {
-        return Ok(Some(WatchEnd::Compacted(compacted)));
+        return Ok(Some(WatchEnd::Compacted));
     }
     let mut batch = Vec::new();
     let mut batch_size = 0;
@@ -187,7 +187,7 @@ mod tests {
     async fn a_backlog_has_whole_revisions_unless_they_are_compacted() {
         assert!(read(0, 3, 8).await == ((3..=8).map(transaction).collect(), None));
         assert!(read(3, 3, 9).await == ((4..=9).map(transaction).collect(), None));
-        assert!(read(4, 3, 9).await == (Vec::new(), Some(WatchEnd::Compacted(Revision(4)))));
+        assert!(read(4, 3, 9).await == (Vec::new(), Some(WatchEnd::Compacted)));
     }
 
     #[test]

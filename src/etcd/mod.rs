@@ -192,7 +192,6 @@ pub struct StatusAnswer {
     pub raft_applied_index: Option<RaftIndex>,
     pub errors: Vec<String>,
     pub is_learner: bool,
-    pub storage_version: Option<String>,
     /// The target minor version, if a downgrade is enabled (3.6+).
     pub downgrade_to: Option<crate::units::Minor>,
 }
@@ -222,22 +221,6 @@ pub enum Consistency {
     Linearizable,
     /// Served by the member alone, without a quorum. It may be stale.
     Serializable,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MemberList {
-    pub cluster_id: ClusterId,
-    /// The member that responded.
-    pub member_id: MemberId,
-    /// Sorted by ID.
-    pub members: Vec<ListedMember>,
-}
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct KeyValue {
-    pub key: Vec<u8>,
-    pub value: Vec<u8>,
-    pub modified: Revision,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

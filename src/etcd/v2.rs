@@ -13,7 +13,7 @@ use super::http::{HttpRequest, HttpResponse, Streamed, unexpected_status};
 use super::responses::{self, header_hex, header_number};
 use super::snapshot::StallDetector;
 use super::v2tree::{self, ChunkReader, TREE_LIMIT, V2Tree};
-use super::{Consistency, KeyDigest, MemberList, V2Content, V2Status};
+use super::{Consistency, KeyDigest, ListedMember, V2Content, V2Status};
 use crate::erased::tasks;
 use crate::units::{Bytes, ClusterId, RaftIndex, RaftTerm};
 
@@ -38,13 +38,10 @@ const USERS: Accounts = Accounts("user");
 const ROLES: Accounts = Accounts("role");
 
 impl Client {
-    pub async fn v2_members(&self) -> Result<MemberList, EtcdError> {
+    pub async fn v2_members(&self) -> Result<Vec<ListedMember>, EtcdError> {
         let request = HttpRequest::get("/v2/members");
         let response = self.send_v2(&request).await?;
-        let members = self.read(&request, &response.body, responses::v2_members)?;
-        let cluster_id = self.cluster_id(&request, &response)?;
-        let member_id = self.v2_self().await?.id;
-        Ok(MemberList { cluster_id, member_id, members })
+        self.read(&request, &response.body, responses::v2_members)
     }
 
     /// Returns the member's ID, its leader, and its raft index and term.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::client::Client;
 use super::error::{EtcdError, quote_untrusted};
-use super::{Consistency, KeyValue, MemberList, StatusAnswer, pb, rpc};
+use super::{Consistency, StatusAnswer, pb, rpc};
 use crate::erased::Order as _;
 use crate::etcd::{Alarm, HashKv, ListedMember};
 use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, RaftTerm, Revision};
@@ -42,7 +42,6 @@ impl Client {
             raft_applied_index: Some(RaftIndex(response.raft_applied_index)).filter(|index| index.0 != 0),
             errors: response.errors.iter().take(MAX_ERRORS).map(|error| bounded(error)).collect(),
             is_learner: response.is_learner,
-            storage_version: Some(bounded(&response.storage_version)).filter(|version| !version.is_empty()),
             downgrade_to: self.downgrade_target(response.downgrade_info)?,
         })
     }
@@ -54,18 +53,17 @@ impl Client {
         info.target_version.parse().map(Some).map_err(invalid)
     }
 
-    /// Returns this member's own view of the member list. This works without a quorum.
-    pub async fn member_list(&self) -> Result<MemberList, EtcdError> {
+    /// Returns this member's own view of the member list, sorted by ID. This works without a quorum.
+    pub async fn member_list(&self) -> Result<Vec<ListedMember>, EtcdError> {
         const CALL: &str = "MemberList";
         let response = self.call(rpc::MEMBER_LIST, pb::MemberListRequest { linearizable: false }).await?;
-        let header = self.header(CALL, response.header)?;
         if response.members.is_empty() || response.members.len() > MAX_LISTED {
             let seen = format!("{} members", response.members.len());
             return Err(self.unexpected(CALL, "1 to 1000 members", seen));
         }
         let mut members: Vec<_> = response.members.into_iter().map(listed_member).collect();
         members.order();
-        Ok(MemberList { cluster_id: ClusterId(header.cluster_id), member_id: MemberId(header.member_id), members })
+        Ok(members)
     }
 
     /// Returns the active alarms. This appends a raft entry that changes nothing.
@@ -183,16 +181,10 @@ impl Client {
     }
 
     /// Reads one key with a linearizable read.
-    pub async fn get(&self, key: &[u8]) -> Result<Option<KeyValue>, EtcdError> {
+    pub async fn get(&self, key: &[u8]) -> Result<Option<pb::KeyValue>, EtcdError> {
         let request = pb::RangeRequest { key: key.to_vec(), ..pb::RangeRequest::default() };
         let response = self.range("Range", request, self.inner.endpoint.deadline).await?;
-        let found = response.kvs.into_iter().next();
-        found
-            .map(|kv| {
-                let modified = self.revision("Range", kv.mod_revision)?;
-                Ok(KeyValue { key: kv.key, value: kv.value, modified })
-            })
-            .transpose()
+        Ok(response.kvs.into_iter().next())
     }
 
     /// Removes one key, and returns the resulting revision.

@@ -73,8 +73,8 @@ pub(crate) enum Watched {
 /// Why no more revisions follow, although the member works.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum WatchEnd {
-    /// The history before this revision is gone.
-    Compacted(Revision),
+    /// The history has been compacted past the next revision.
+    Compacted,
     /// What comes next exceeds [`MAX_REVISION_SIZE`].
     TooLarge,
     /// The backlog has grown so long that catching up would stall the member's writes.
@@ -179,7 +179,7 @@ impl Watch {
     /// A response has whole revisions.
     fn add(&mut self, response: pb::WatchResponse) -> Result<Option<WatchEnd>, EtcdError> {
         if response.compact_revision > 0 {
-            return Ok(Some(WatchEnd::Compacted(self.client.revision(CALL, response.compact_revision)?)));
+            return Ok(Some(WatchEnd::Compacted));
         }
         if response.canceled {
             return Err(self.error(&Status::aborted(response.cancel_reason)));

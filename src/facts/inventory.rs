@@ -13,26 +13,21 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 pub use container::{CaKeyState, ContainerFacts, Engine, Mount, PodFacts};
-pub(crate) use data_dir::Damage;
-pub use data_dir::{DataDirFacts, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, V2Entries, V2Left};
+pub(crate) use data_dir::{Damage, DataDirFacts, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, V2Entries, V2Left};
 pub use etcd::{EtcdFacts, IllHealth, ListedMembers};
-pub(crate) use failure::Unobserved;
-pub use failure::{Failure, FailureKind};
+pub(crate) use failure::{Failure, FailureKind, Unobserved};
 pub use host::{Device, Elsewhere, EtcdProcess, FreeSpace, HostFacts, ManagedProcess, UnitFacts};
-pub(crate) use launch::{ComposeFacts, LaunchProblem, Launcher, StartScript};
-pub use launch::{LaunchFacts, PublishedPort};
-pub(crate) use member::BOOTSTRAP_OPTIONS;
-pub use member::{
-    BinaryFacts, CertificateFacts, DeniedFile, MemberFacts, NextStart, OptionFact, OptionSource, OwningPackage,
-    PackageManager, Permission, RestartFacts, Validity,
+pub(crate) use launch::{ComposeFacts, LaunchFacts, LaunchProblem, Launcher, PublishedPort, StartScript};
+pub(crate) use member::{
+    BOOTSTRAP_OPTIONS, BinaryFacts, CertificateFacts, DeniedFile, MemberFacts, NextStart, OptionFact, OptionSource,
+    OwningPackage, PackageManager, Permission, RestartFacts, Validity,
 };
 pub(crate) use vitals::{Dial, DialOutcome, Limit, PeerIdentity, RecentLog, Vitals};
 
-pub use crate::etcd::{Alarm, HashKv, ListedMember};
-pub(crate) use crate::etcd::{KeyUsage, Metrics, Usage};
+pub(crate) use crate::etcd::{Alarm, HashKv, KeyUsage, ListedMember, Metrics, Usage};
 use crate::facts::identity::{HostMarker, Identification, IdentityRecord, RebuildAttempt};
 use crate::spec::capabilities::MemberAccess;
-use crate::units::{Bytes, ClusterName, MemberName, Timestamp};
+use crate::units::{Bytes, MemberName, Timestamp};
 
 /// A value that was observed, or a human-readable reason why it is unknown.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -63,7 +58,6 @@ impl<T> Observed<T> {
 /// One observation of a declared cluster.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Inventory {
-    pub cluster: ClusterName,
     /// The time of the observation, as RFC 3339 in UTC. For display only: no decision depends on it.
     pub taken_at: Timestamp,
     /// One entry for each declared member, in the order of the spec.

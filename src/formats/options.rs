@@ -67,6 +67,10 @@ fn option_for_variable(name: &str) -> Option<String> {
 }
 
 impl Sources {
+    pub fn variable(&self, name: &str) -> Option<&str> {
+        self.environment.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
+    }
+
     /// Returns the config file that the version reads. Not every version reads the environment variable. An unknown
     /// version is assumed to, because inspecting an unused file is better than missing one.
     pub fn config_file(&self, version: Option<&Version>, knowledge: &Knowledge) -> Option<String> {

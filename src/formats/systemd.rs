@@ -44,7 +44,6 @@ impl Properties {
 
     pub fn facts(&self, sha256: Option<Sha256>) -> UnitFacts {
         let text = |name: &str| self.get(name).to_owned();
-        let path = |name: &str| Some(text(name)).filter(|path| !path.is_empty());
         UnitFacts {
             name: text("Id"),
             load_state: text("LoadState"),
@@ -53,9 +52,6 @@ impl Properties {
             file_state: text("UnitFileState"),
             main_pid: self.get("MainPID").parse().ok().filter(|&pid| pid != 0),
             need_daemon_reload: self.get("NeedDaemonReload") == "yes" || self.get("UnreadDropIn") == "yes",
-            kind: text("Type"),
-            restart: text("Restart"),
-            fragment_path: path("FragmentPath"),
             drop_ins: split_words(self.get("DropInPaths")),
             timeout_stop_us: microseconds(self.get("TimeoutStopUSec")),
             // This is not a systemd property. The probe computes it from the unit's dependencies.

@@ -65,7 +65,7 @@ pub(crate) fn list_recursively(root: &Path) -> Vec<PathBuf> {
 
 /// Asserts that the text has no control or invisible characters, except newlines.
 pub(crate) fn assert_displayable(text: &str) {
-    let hidden = text.chars().find(|c| *c != '\n' && view::is_hidden(*c));
+    let hidden = text.chars().find(|c| *c != '\n' && crate::units::escape::is_hidden(*c));
     assert_eq!(hidden, None, "shown: {text:?}");
 }
 

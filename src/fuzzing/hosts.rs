@@ -87,7 +87,6 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
         listed_elsewhere: Default::default(),
         identity: None,
         auth: None,
-        cluster: declared.name.clone(),
         taken_at: time("2026-11-21T12:00:00Z"),
         members: hosts
             .map(|(place, host)| MemberView {

@@ -3,7 +3,8 @@
 use super::common::assert_safe_json;
 use super::{assert_displayable, parts, scratch};
 use crate::spec::{Diagnostic, Diagnostics, Inputs, Loaded, Severity, VarArgument, format, load};
-use crate::view::{Style, diagnostics_json, diagnostics_text, escape_lines};
+use crate::units::escape::escape_lines;
+use crate::view::{Style, diagnostics_json, diagnostics_text};
 
 /// Shorter secrets could appear in a message by chance, as could parts of the redaction placeholder.
 const MIN_SECRET_LEN: usize = 8;

@@ -27,8 +27,7 @@ use std::collections::BTreeSet;
 
 pub(crate) use access::missing_permissions;
 pub(crate) use auth::with_auth;
-pub(crate) use draft::next_request;
-pub use draft::{Target, draft};
+pub(crate) use draft::{Target, draft, next_request};
 pub(crate) use pin::with_pin;
 pub(crate) use text::write_spec;
 

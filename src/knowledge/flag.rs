@@ -117,9 +117,7 @@ impl UrlOfAddress {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FlagState<'a> {
     Accepted,
-    Deprecated {
-        instead: Option<&'a Replacement>,
-    },
+    Deprecated,
     /// Accepted, but has no effect.
     Ignored,
     /// The server exits with code 2 if the option is given as a flag, and ignores it in the environment or a config
@@ -205,7 +203,7 @@ impl Flag {
         if applies(&self.ignored) {
             FlagState::Ignored
         } else if applies(&self.deprecated) {
-            FlagState::Deprecated { instead: self.replacement.as_ref() }
+            FlagState::Deprecated
         } else {
             FlagState::Accepted
         }

@@ -4,7 +4,6 @@
 use std::sync::OnceLock;
 
 use regex::Regex;
-use serde::{Serialize, Serializer};
 
 #[derive(Debug, Clone)]
 pub struct Pattern {
@@ -29,12 +28,6 @@ impl Pattern {
                 .ok()
         });
         compiled.as_ref().is_some_and(|regex| regex.is_match(line))
-    }
-}
-
-impl Serialize for Pattern {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(&self.text)
     }
 }
 

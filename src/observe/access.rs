@@ -8,7 +8,7 @@ use crate::etcd::Login;
 use crate::facts::inventory::MemberFacts;
 use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS, TlsFile};
 use crate::knowledge::{Knowledge, Replacement, may_lose_plain_listener};
-use crate::spec::model::{ClientAccess, Cluster, Member, Password, Pem, TlsMode};
+use crate::spec::model::{ClientAccess, Cluster, Member, Password, Pem, TlsMode, bracketed};
 use crate::units::absolute;
 
 /// The member's client endpoint, as seen from its host.
@@ -237,10 +237,6 @@ fn dial_target(url: &Url, server_name: String) -> Target {
         container_data: None,
         moved_data: None,
     }
-}
-
-fn bracketed(host: &str) -> String {
-    if host.contains(':') && !host.starts_with('[') { format!("[{host}]") } else { host.to_owned() }
 }
 
 /// Parses `http://HOST:PORT` or `https://[V6]:PORT`. Rejects Unix sockets, and port 0, for which the kernel picks a

@@ -185,7 +185,7 @@ async fn query_v3(
     let refused = |error: &EtcdError| status.is_learner && error.is_for_voters();
     let members = match list {
         Err(error) if refused(&error) => Vec::new(),
-        list => list?.members,
+        list => list?,
     };
     if alarms.as_ref().and_then(|alarms| alarms.as_ref().err()).is_some_and(refused) {
         alarms = None;
@@ -343,7 +343,7 @@ async fn query_v2(
         db_size: None,
         db_size_in_use: None,
         is_learner: false,
-        members: list.members.into(),
+        members: list.into(),
         alarms: Vec::new(),
         v3_keys: None,
         v2_others: other_v2_content(&v2_keys),

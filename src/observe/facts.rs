@@ -82,7 +82,6 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
         launch: LaunchFacts { launchers: output.launch.launchers(), ..LaunchFacts::default() },
         hostname: output.hostname.clone(),
         arch: arch(&output.machine),
-        os: output.os.clone(),
         machine_id: output.machine_id.clone(),
         systemd: output.systemd,
         processes: output
@@ -358,7 +357,6 @@ fn binary_facts(output: &ProbeOutput, path: &str) -> BinaryFacts {
         sha256: output.digest(binary.inode.as_ref()),
         print: binary.print.clone(),
         size: binary.size,
-        owner: binary.owner,
         mode: binary.mode,
         // If a script starts a process that this account cannot inspect, even the path is unknown.
         unseen: binary.unseen || path.is_empty(),

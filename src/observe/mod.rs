@@ -10,6 +10,7 @@
 //! hidden. A member that does not respond or has seen many elections, or a link that seems broken, costs one more. etcd
 //! itself is queried concurrently over forwarded connections.
 
+use crate::facts::inventory;
 mod access;
 pub(crate) mod addresses;
 pub(crate) mod auth;
@@ -51,7 +52,6 @@ pub(crate) use access::{as_reached, declared_login, tls_files};
 pub(crate) use endpoint::{following_data, redirected};
 pub use etcd_query::{QuickOptions, quick, served_as};
 pub use file_cache::FileCache;
-pub use observation::{MemberObservation, Observation, ObserveOptions, combine_observations};
-pub(crate) use observation::{Purpose, observe_member};
-
-pub use crate::facts::inventory;
+pub(crate) use observation::{
+    MemberObservation, Observation, ObserveOptions, Purpose, combine_observations, observe_member,
+};

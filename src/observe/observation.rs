@@ -118,7 +118,6 @@ pub async fn combine_observations(
             listed_elsewhere: Default::default(),
             identity: None,
             auth: None,
-            cluster: cluster.name.clone(),
             taken_at: options.now,
             members: Vec::with_capacity(observations.len()),
         },

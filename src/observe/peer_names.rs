@@ -10,8 +10,7 @@ use std::time::Duration;
 
 use crate::erased::{CollectMap as _, join_all};
 use crate::facts::inventory::{CertificateFacts, MemberView, Observed};
-use crate::facts::peer_identity::OPTIONS;
-pub use crate::facts::peer_identity::{names_address, peer_address, shown_to_peers};
+use crate::facts::peer_identity::{OPTIONS, names_address, peer_address, shown_to_peers};
 use crate::host::{Host, Privilege, Script};
 use crate::spec::model::Cluster;
 use crate::units::MemberName;

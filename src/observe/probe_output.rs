@@ -12,7 +12,6 @@ use crate::units::{Bytes, Minor, Sha256};
 /// The parsed output of the probe on one host.
 #[derive(Debug, Clone, Default)]
 pub struct ProbeOutput {
-    pub os: String,
     pub machine: String,
     pub hostname: String,
     pub machine_id: Option<String>,
@@ -349,10 +348,7 @@ impl ProbeOutput {
     fn apply_to_host(&mut self, record: &Record) {
         let (first, rest) = record.split();
         match record.key.as_str() {
-            "machine" => {
-                self.os = first.to_ascii_lowercase();
-                self.machine = rest.to_owned();
-            }
+            "machine" => self.machine = rest.to_owned(),
             "hostname" => self.hostname = record.text.clone(),
             "machine-id" => self.machine_id = Some(record.text.clone()),
             "systemd" => self.systemd = true,
@@ -641,7 +637,7 @@ mod tests {
         assert_eq!(process.argv, ["/usr/bin/etcd", "--name", ""]);
         assert_eq!(process.environment, Some(vec![("ETCD_DEBUG".to_owned(), "a=b".to_owned())]));
         assert!(process.looks_like_etcd());
-        assert_eq!((output.os.as_str(), output.machine.as_str()), ("linux", "x86_64"));
+        assert_eq!(output.machine, "x86_64");
     }
 
     #[test]

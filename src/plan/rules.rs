@@ -1,6 +1,6 @@
 //! The names under which the planner reports: the checks of `health::catalogue`, and the facts in `modules/etcd`.
 
-pub use crate::health::catalogue::PlanRule;
+pub(crate) use crate::health::catalogue::PlanRule;
 use crate::knowledge::Fact;
 use crate::units::RuleId;
 

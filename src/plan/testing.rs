@@ -185,7 +185,6 @@ pub fn member_facts(number: usize, running: &str) -> MemberFacts {
             sha256: Some(etcd_digest(running)),
             print: None,
             size: Some(Bytes(17_000_000)),
-            owner: "root:root".to_owned(),
             mode: "755".to_owned(),
             unseen: false,
             free: Some(Bytes::mebi(8 * 1024)),

@@ -16,14 +16,6 @@ pub const COPY_DEADLINE: Duration = Duration::from_secs(300);
 /// The timeout for the work done while the member is down: a rename, plus digests if a file has changed.
 const RENAME_DEADLINE: Duration = Duration::from_secs(60);
 
-/// A binary that was saved for rollback.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Kept {
-    pub path: String,
-    /// False if it had already been saved.
-    pub copied: bool,
-}
-
 /// The replacement of one binary with another.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Swap {
@@ -70,21 +62,10 @@ pub struct Keep<'a> {
     pub version: &'a Version,
 }
 
-/// The file type of the member's binary.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum SwapTarget {
-    File,
-    /// A symbolic link, with its target before the swap.
-    Link {
-        old_target: String,
-    },
-}
-
 /// A swap that needs only a rename to complete.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PreparedSwap {
     pub(crate) swap: Swap,
-    pub target: SwapTarget,
     /// The package that owns the file. Its next update would overwrite the binary.
     pub package: Option<String>,
     /// Where the old binary was saved, if that was requested.
@@ -117,18 +98,18 @@ pub struct SwapBack {
 }
 
 /// Copies the binary at `source` to the store, for rollback. `source` may be `/proc/PID/exe`, to save the running
-/// binary.
+/// binary. Returns the path of the copy.
 pub async fn keep_binary(
     host: &Host,
     source: &str,
     digest: Sha256,
     store: &str,
     version: &Version,
-) -> Result<Kept, RuntimeError> {
+) -> Result<String, RuntimeError> {
     let source = check_path("binary", source)?;
     let args = [source.as_str(), &digest.to_string(), store, &version.to_string()];
     let response = run_script(host, scripts::SAVE_BINARY, &args, COPY_DEADLINE).await?;
-    Ok(Kept { path: response.require("path")?.to_owned(), copied: response.require("copied")? == "yes" })
+    Ok(response.require("path")?.to_owned())
 }
 
 /// Returns the path of the saved binary with this digest, if there is one.
@@ -155,13 +136,8 @@ pub async fn prepare_swap(host: &Host, swap: &Swap, keep: Option<&Keep<'_>>) -> 
     let fingerprints = [swap.old_print.as_str(), &swap.source_print];
     let args = [path.as_str(), &source, &swap.link, &old, &new, store, &version, fingerprints[0], fingerprints[1]];
     let response = run_script(host, scripts::PREPARE_SWAP, &args, COPY_DEADLINE).await?;
-    let target = match response.get("target") {
-        Some(target) => SwapTarget::Link { old_target: target.to_owned() },
-        None => SwapTarget::File,
-    };
     Ok(PreparedSwap {
         swap: Swap { path, source, ..swap.clone() },
-        target,
         package: response.get("package").filter(|name| !name.is_empty()).map(identifier),
         kept: response.get("kept").map(str::to_owned),
         already: response.require("state")? == "already",

@@ -93,7 +93,7 @@ impl MemberRuntime for ContainerMember<'_> {
             let args = [seconds.as_str(), self.site.wal_dir.as_deref().unwrap_or_default(), room.word()];
             let by_engine = stopped(&self.run(scripts::STOP_CONTAINER, &args, timeout.saturating_add(MARGIN)).await?)?;
             Ok(match by_unit {
-                Some(by_unit) if matches!(by_engine, StopOutcome::AlreadyStopped { .. }) => by_unit,
+                Some(by_unit) if matches!(by_engine, StopOutcome::AlreadyStopped) => by_unit,
                 _ => by_engine,
             })
         })

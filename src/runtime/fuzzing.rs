@@ -1,9 +1,7 @@
 //! The entry point for [`crate::fuzzing`] that takes script responses from a host.
 
 use super::response::Response;
-use super::service::{
-    Death, MemberNow, ProcessNow, StartOutcome, StopOutcome, UnitState, parse_state, started, stopped,
-};
+use super::service::{Death, MemberNow, ProcessNow, StartOutcome, StopOutcome, parse_state, started, stopped};
 use super::stage::{PreflightOutcome, parse_preflight};
 use super::{RuntimeError, leftovers};
 use crate::fuzzing::{assert_displayable, assert_no_control_chars};
@@ -21,10 +19,6 @@ fn texts<'a>(texts: impl IntoIterator<Item = &'a String>) {
         assert_no_control_chars(text);
         assert!(text.len() <= MAX_TEXT_BYTES, "{} bytes", text.len());
     }
-}
-
-fn unit(unit: Option<&UnitState>) {
-    texts(unit.iter().flat_map(|unit| [&unit.active, &unit.sub, &unit.result, &unit.file_state]));
 }
 
 fn check_error<T>(result: Result<T, RuntimeError>) -> Option<T> {
@@ -48,24 +42,17 @@ pub fn response(stdout: &[u8]) {
     let left = response.all("left");
     assert!(left.iter().filter_map(|line| leftovers::read(line)).count() <= left.len());
     match check_error(stopped(&response)) {
-        Some(StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped { .. } | StopOutcome::StillAlive { .. })
-        | None => {}
+        Some(StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped | StopOutcome::StillAlive { .. }) | None => {}
     }
     match check_error(started(&response)) {
         Some(StartOutcome::Died(Death { said, log, unit: state, .. })) => {
             texts(said.iter().chain(&log));
-            unit(state.as_ref());
+            texts(state.iter().flat_map(|unit| [&unit.active, &unit.sub, &unit.result]));
         }
-        Some(StartOutcome::Running(running)) => unit(running.unit.as_ref()),
-        None => {}
+        Some(StartOutcome::Running(_)) | None => {}
     }
-    match check_error(parse_state(&response)) {
-        Some(MemberNow::Running(ProcessNow { exe, unit: state, .. })) => {
-            texts([&exe]);
-            unit(state.as_ref());
-        }
-        Some(MemberNow::Stopped { unit: state, .. }) => unit(state.as_ref()),
-        None => {}
+    if let Some(MemberNow::Running(ProcessNow { exe, .. })) = check_error(parse_state(&response)) {
+        texts([&exe]);
     }
     match check_error(parse_preflight(&response, &Version::new(3, 2, 32))) {
         Some(PreflightOutcome::Rejected { complaint: text, .. } | PreflightOutcome::NotRunnable { said: text, .. }) => {

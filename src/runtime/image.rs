@@ -14,8 +14,8 @@ use super::member_runtime::orchestrator;
 use super::settings::apply_edit;
 use super::stage::parse_preflight;
 use super::{
-    Installer, Keep, Kept, Preflight, PreflightOutcome, PreparedSwap, Program, Refusal, Staged, Swap, SwapBack,
-    SwapState, SwapTarget, Trial, TrialOutcome,
+    Installer, Keep, Preflight, PreflightOutcome, PreparedSwap, Program, Refusal, Staged, Swap, SwapBack, SwapState,
+    Trial, TrialOutcome,
 };
 use crate::artifact::may_supplement_image;
 use crate::facts::inventory::Engine;
@@ -135,12 +135,12 @@ impl<'a> ImageInstaller<'a> {
     }
 
     /// Saves the etcd of an image, which must have this digest.
-    async fn save(&self, name: &str, digest: Sha256, keep: &Keep<'_>) -> Result<Kept, RuntimeError> {
+    async fn save(&self, name: &str, digest: Sha256, keep: &Keep<'_>) -> Result<String, RuntimeError> {
         let digest = digest.to_string();
         let version = keep.version.to_string();
         let args = [self.image.engine.word(), usable_image(self.host, name).await?, &digest, keep.store, &version];
         let response = run_script(self.host, scripts::SAVE_IMAGE, &args, PULL_DEADLINE).await?;
-        Ok(Kept { path: response.require("path")?.to_owned(), copied: response.require("copied")? == "yes" })
+        Ok(response.require("path")?.to_owned())
     }
 
     /// Returns the edits that give the member the image of `source`, whose digest is `to`. Refuses a file that names neither
@@ -231,7 +231,7 @@ impl Installer for ImageInstaller<'_> {
         digest: Sha256,
         store: &str,
         version: &Version,
-    ) -> Result<Kept, RuntimeError> {
+    ) -> Result<String, RuntimeError> {
         let observed = self.image.observed.as_deref().unwrap_or_default();
         let name = image::retagged(observed, version).pop().unwrap_or_else(|| observed.to_owned());
         self.save(&name, digest, &Keep { store, version }).await
@@ -244,7 +244,7 @@ impl Installer for ImageInstaller<'_> {
     /// Makes sure that the host has both images. Nothing is staged next to the file, because the kubelet reads that folder.
     async fn prepare_swap(&self, swap: &Swap, keep: Option<&Keep<'_>>) -> Result<PreparedSwap, RuntimeError> {
         let kept = match keep.zip(self.image.observed.as_ref()) {
-            Some((keep, observed)) => Some(self.save(observed, swap.old, keep).await?.path),
+            Some((keep, observed)) => Some(self.save(observed, swap.old, keep).await?),
             None => None,
         };
         let definition = self.read(&swap.path).await?;
@@ -252,7 +252,6 @@ impl Installer for ImageInstaller<'_> {
         pull_image(self.host, self.image.engine, definition.image_of(&swap.source, swap.new)?).await?;
         Ok(PreparedSwap {
             swap: swap.clone(),
-            target: SwapTarget::File,
             package: None,
             kept,
             already: edits.is_empty(),

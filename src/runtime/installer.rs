@@ -1,6 +1,6 @@
 //! The interface for changing what a member runs.
 
-use super::{Keep, Kept, Preflight, PreflightOutcome, PreparedSwap, Program, Staged, Swap, SwapBack, SwapState};
+use super::{Keep, Preflight, PreflightOutcome, PreparedSwap, Program, Staged, Swap, SwapBack, SwapState};
 use crate::host::Host;
 use crate::runtime::RuntimeError;
 use crate::units::{Bytes, Sha256, Version, interface};
@@ -28,7 +28,7 @@ interface! {
             digest: Sha256,
             store: &str,
             version: &Version,
-        ) -> Result<Kept, RuntimeError> => super::keep_binary(self, source, digest, store, version).await;
+        ) -> Result<String, RuntimeError> => super::keep_binary(self, source, digest, store, version).await;
         async fn find_kept(&self, digest: Sha256, store: &str, version: &Version) -> Result<Option<String>, RuntimeError>
             => super::find_kept(self, digest, store, version).await;
         async fn prepare_swap(&self, swap: &Swap, keep: Option<&Keep<'_>>) -> Result<PreparedSwap, RuntimeError>

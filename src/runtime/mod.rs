@@ -60,8 +60,8 @@ pub(crate) mod tools;
 mod trial;
 
 pub use binary::{
-    COPY_DEADLINE, Keep, Kept, PreparedSwap, Swap, SwapBack, SwapState, SwapTarget, commit_swap, discard_swap,
-    find_kept, keep_binary, prepare_swap, swap_back,
+    COPY_DEADLINE, Keep, PreparedSwap, Swap, SwapBack, SwapState, commit_swap, discard_swap, find_kept, keep_binary,
+    prepare_swap, swap_back,
 };
 pub(crate) use certificates::{
     PemTarget, read_certificate_files, read_certificates, read_key, write_certificates, write_key,
@@ -87,17 +87,19 @@ pub(crate) use peer_port::{Listener, PortState};
 pub use raft_snapshot::{RaftSnapshot, newest_raft_snapshot};
 pub use readd::{DataState, inspect_data, set_data_aside};
 pub use restore::{Identity, RestoreFrom, RestoreRequest, StagedRestore, restore_beside};
-pub use rollback_point::{
-    CopyRequest, FLUSH_DEADLINE, RollbackPoint, abandon_points, copy_data_dir, flush_rollback_point,
-    seal_rollback_point,
+pub(crate) use rollback_point::{
+    CopyRequest, FLUSH_DEADLINE, RollbackPoint, abandon_points, copy_ahead, copy_data_dir, discard_copy_ahead,
+    flush_rollback_point, preload_copy, seal_rollback_point,
 };
-pub(crate) use rollback_point::{copy_ahead, discard_copy_ahead, preload_copy};
-pub(crate) use service::START_WATCH;
-pub use service::{Death, Digest, Exit, MemberNow, ProcessNow, Room, StartOutcome, Started, StopOutcome};
+pub(crate) use service::{
+    Death, Digest, Exit, MemberNow, ProcessNow, Room, START_WATCH, StartOutcome, Started, StopOutcome,
+};
 use settings::discard_settings;
 pub use settings::{KeepSettings, SettingsState, place_settings, restore_settings, stage_settings};
 pub use stage::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged, preflight, stage};
 pub(crate) use trial::TrialOutcome;
 
-pub use crate::site::{CreateSpec, Leftover, LeftoverKind, Service, Site, Templates, Trial, TrialProgram, staged_path};
-pub(crate) use crate::site::{KnownPaths, layout, member_args};
+pub(crate) use crate::site::{
+    CreateSpec, KnownPaths, Leftover, LeftoverKind, Service, Site, Templates, Trial, TrialProgram, layout, member_args,
+    staged_path,
+};

@@ -43,7 +43,6 @@ pub struct RollbackPoint {
     pub path: String,
     pub wal_path: Option<String>,
     pub size: Bytes,
-    pub took: Duration,
     /// False if this run had already made an identical copy.
     pub copied: bool,
 }
@@ -93,7 +92,6 @@ pub async fn copy_data_dir(
         path: response.require("path")?.to_owned(),
         wal_path: response.get("wal-path").map(str::to_owned),
         size: Bytes(response.require_number::<u64>("size")?.saturating_mul(1024)),
-        took: response.duration("took")?,
         copied: response.require("copied")? == "yes",
     })
 }

@@ -76,7 +76,7 @@ pub enum StopOutcome {
     /// It was running, and no process has its data open any more.
     Stopped { exit: Option<Exit>, took: Duration },
     /// It was not running.
-    AlreadyStopped { last_exit: Option<Exit> },
+    AlreadyStopped,
     /// It is still running or stopping after the timeout. It was not killed.
     StillAlive {
         pid: u32,
@@ -98,14 +98,11 @@ pub struct Started {
     pub pid: u32,
     /// The start time in clock ticks since boot. Together with the pid, it identifies the process.
     pub started: u64,
-    /// False for a Type=notify unit that has not reported readiness yet.
-    pub ready: bool,
     /// The resolved path of the running binary, and whether the file at that path has since been replaced.
     pub exe: String,
     pub exe_replaced: bool,
     /// True if it was already running. Only the process runtime reports this.
     pub already: bool,
-    pub unit: Option<UnitState>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -125,12 +122,6 @@ pub struct UnitState {
     pub sub: String,
     /// `success`, `exit-code`, `signal`, `oom-kill`, `start-limit-hit`, `timeout`, …
     pub result: String,
-    /// How often `Restart=` has restarted it since its last explicit start.
-    pub restarts: u32,
-    /// Whether the unit file has changed since systemd loaded it.
-    pub need_daemon_reload: bool,
-    /// `enabled`, `disabled`, …, which determines whether it starts after a reboot.
-    pub file_state: String,
 }
 
 /// Whether to compute the digest of the running binary, which takes about 0.1 s.
@@ -149,7 +140,7 @@ impl Digest {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MemberNow {
     Running(ProcessNow),
-    Stopped { last_exit: Option<Exit>, unit: Option<UnitState> },
+    Stopped,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -162,8 +153,6 @@ pub struct ProcessNow {
     pub exe_replaced: bool,
     /// The digest of the running binary, or `None` if it was not requested or is unreadable.
     pub exe_sha256: Option<Sha256>,
-    pub uptime: Duration,
-    pub unit: Option<UnitState>,
 }
 
 pub(super) fn stopped(response: &Response) -> Result<StopOutcome, RuntimeError> {
@@ -174,35 +163,30 @@ pub(super) fn stopped(response: &Response) -> Result<StopOutcome, RuntimeError> 
             suspended: response.get("suspended").is_some(),
         });
     }
-    let exit = exit(response)?;
     if matches!(response.require("was")?, "inactive" | "failed") {
-        return Ok(StopOutcome::AlreadyStopped { last_exit: exit });
+        return Ok(StopOutcome::AlreadyStopped);
     }
-    Ok(StopOutcome::Stopped { exit, took: response.duration("took")? })
+    Ok(StopOutcome::Stopped { exit: exit(response)?, took: response.duration("took")? })
 }
 
 pub(super) fn started(response: &Response) -> Result<StartOutcome, RuntimeError> {
-    let unit = unit_state(response)?;
     if response.get("died").is_some() {
         let output = response.texts("said");
         let log = response.texts("log");
-        return Ok(StartOutcome::Died(Death { exit: exit(response)?, said: output, log, unit }));
+        return Ok(StartOutcome::Died(Death { exit: exit(response)?, said: output, log, unit: unit_state(response)? }));
     }
     Ok(StartOutcome::Running(Started {
         pid: response.require_number("pid")?,
         started: response.require_number("started")?,
-        ready: response.require("ready")? == "yes",
         exe: identifier(response.require("exe")?),
         exe_replaced: response.require("replaced")? == "yes",
         already: response.get("already").is_some(),
-        unit,
     }))
 }
 
 pub(super) fn parse_state(response: &Response) -> Result<MemberNow, RuntimeError> {
-    let unit = unit_state(response)?;
     let Some(pid) = response.number("pid")? else {
-        return Ok(MemberNow::Stopped { last_exit: exit(response)?, unit });
+        return Ok(MemberNow::Stopped);
     };
     Ok(MemberNow::Running(ProcessNow {
         pid,
@@ -210,8 +194,6 @@ pub(super) fn parse_state(response: &Response) -> Result<MemberNow, RuntimeError
         exe: identifier(response.require("exe")?),
         exe_replaced: response.require("replaced")? == "yes",
         exe_sha256: response.digest("digest"),
-        uptime: response.duration("uptime")?,
-        unit,
     }))
 }
 
@@ -233,9 +215,6 @@ fn unit_state(response: &Response) -> Result<Option<UnitState>, RuntimeError> {
         active: identifier(response.require("active")?),
         sub: identifier(response.require("sub")?),
         result: identifier(response.require("result")?),
-        restarts: response.require_number("restarts")?,
-        need_daemon_reload: response.require("reload")? == "yes",
-        file_state: identifier(response.require("file-state")?),
     }))
 }
 

@@ -11,8 +11,7 @@ mod observation;
 mod planning;
 mod stored;
 
-pub use base::context::{Events, Session, check_cluster, knowledge_of};
-pub(crate) use base::context::{SpecCheck, check_declared};
+pub(crate) use base::context::{Events, Session, SpecCheck, check_cluster, check_declared, knowledge_of};
 pub use base::error::SessionError;
 pub(crate) use base::lock_wait;
 pub use base::locks::{is_here, run_under_way};
@@ -22,14 +21,12 @@ pub(crate) use change::{frontend, upgrade_path};
 pub use commands::backup::BackupSummary;
 pub use commands::clean::{Cleaning, Place};
 pub(crate) use commands::export::Exported;
-pub use commands::import::Imported;
-pub(crate) use commands::import::import_any;
+pub(crate) use commands::import::{Imported, import_any};
 pub(crate) use commands::import_stateful_set::{NamedSet, import_stateful_set};
 pub(crate) use commands::migrate::Migrated;
 pub(crate) use commands::reboot::RebootScope;
 pub(crate) use commands::restore::RestoreRequest;
-pub(crate) use commands::rollback::RollbackExtras;
-pub use commands::rollback::RollbackPlanned;
+pub(crate) use commands::rollback::{RollbackExtras, RollbackPlanned};
 pub(crate) use commands::sources::RestoreOrigin;
 pub use commands::stored_ids::StoredIds;
 pub(crate) use commands::{

@@ -6,8 +6,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use crate::etcd::{
-    Accounts, AuthRequest, Comparison, Consistency, EtcdAdmin, EtcdError, HashKv, KeyDigest, MemberList, MemberRequest,
-    PageMismatch, StatusAnswer, V2Content, V2Key, V2Node, V2Tree, VersionAnswer,
+    Accounts, AuthRequest, Comparison, Consistency, EtcdAdmin, EtcdError, HashKv, KeyDigest, ListedMember,
+    MemberRequest, PageMismatch, StatusAnswer, V2Content, V2Key, V2Node, V2Tree, VersionAnswer,
 };
 use crate::execute::ExecuteError;
 use crate::execute::gates::GateObservation;
@@ -296,14 +296,13 @@ impl EtcdAdmin for SimMember<'_> {
             raft_applied_index: facts.raft_applied_index,
             errors: Vec::new(),
             is_learner: facts.is_learner,
-            storage_version: facts.storage_version.as_ref().map(ToString::to_string),
             downgrade_to: if self.bridge.with(|run| run.notes.cancel_was_dropped) { None } else { facts.downgrade_to },
         })
     }
 
-    async fn member_list(&self) -> Result<MemberList, EtcdError> {
+    async fn member_list(&self) -> Result<Vec<ListedMember>, EtcdError> {
         let facts = self.facts("MemberList").await?;
-        Ok(MemberList { cluster_id: facts.cluster_id, member_id: facts.member_id, members: facts.members.to_vec() })
+        Ok(facts.members.to_vec())
     }
 
     async fn v2_change_members(&self, _request: MemberRequest<'_>) -> Result<(), EtcdError> {

@@ -239,7 +239,7 @@ impl MemberHost for SimMember<'_> {
             };
             let path = point_path(&world.releases, &point);
             world.members[no].points.push(point);
-            Ok(RollbackPoint { path, wal_path: None, size: DATA_SIZE, took: Duration::ZERO, copied: true })
+            Ok(RollbackPoint { path, wal_path: None, size: DATA_SIZE, copied: true })
         });
         let point = copying.await?;
         self.await_script().await;

@@ -10,8 +10,7 @@ use futures_util::future::LocalBoxFuture;
 
 use crate::execute::engine::{Directive, Engine};
 use crate::execute::interfaces::availability::{Answers, Stalled};
-use crate::execute::interfaces::environment::{AvailabilityProbe, Events, JournalWriter};
-use crate::execute::live::probe;
+use crate::execute::interfaces::environment::{AvailabilityProbe, Events, FinalStats, JournalWriter};
 use crate::journal::{Effect, EffectResult, Ending, Entry, JOURNAL_FORMAT, Line};
 use crate::plan::Held;
 use crate::plan::model::{
@@ -257,8 +256,7 @@ impl AvailabilityProbe for SimProbe<'_> {
     }
 
     fn stalled(&self) -> Option<(Stalled, Duration, Duration)> {
-        let stall =
-            (Stalled { step: None, began: Duration::ZERO }, Duration::from_millis(2100), Duration::from_secs(2));
+        let stall = (Stalled { step: None }, Duration::from_millis(2100), Duration::from_secs(2));
         self.0.with(|run| run.sim.world.stop_requested && run.stops_by_stall()).then_some(stall)
     }
 
@@ -266,8 +264,8 @@ impl AvailabilityProbe for SimProbe<'_> {
         Box::pin(std::future::pending())
     }
 
-    async fn end(&mut self, _events: Events<'_>) -> probe::FinalStats {
-        probe::FinalStats::default()
+    async fn end(&mut self, _events: Events<'_>) -> FinalStats {
+        FinalStats::default()
     }
 }
 

@@ -53,7 +53,7 @@ impl PastRuns {
 
     /// Returns the last upgrade that changed a member's binary.
     pub fn last(&self, cluster: &ClusterName) -> Option<LastRun> {
-        let newest_first = self.runs.iter().rev().map(|(id, plan, lines)| (id.clone(), plan, lines.as_slice()));
+        let newest_first = self.runs.iter().rev().map(|(_, plan, lines)| (plan, lines.as_slice()));
         changes(cluster, newest_first, None).into_iter().next()
     }
 }

@@ -10,9 +10,9 @@ use crate::journal::Effect;
 use crate::plan::model::Operation;
 use crate::runtime::restart_timer::TimerRequest;
 use crate::runtime::{
-    CreateSpec, Death, Digest, Exit, HostCall, Installer, Keep, Kept, LogCursor, LogLines, MemberNow, MemberRuntime,
+    CreateSpec, Death, Digest, Exit, HostCall, Installer, Keep, LogCursor, LogLines, MemberNow, MemberRuntime,
     Preflight, PreflightOutcome, PreparedSwap, ProcessNow, Program, Refusal, Room, RuntimeError, START_WATCH,
-    StageProgress, Staged, StartOutcome, Started, StopOutcome, Swap, SwapBack, SwapState, SwapTarget, Templates, Trial,
+    StageProgress, Staged, StartOutcome, Started, StopOutcome, Swap, SwapBack, SwapState, Templates, Trial,
     TrialOutcome, staged_path,
 };
 use crate::sim::bridge::{ActiveRun, SimMember};
@@ -30,8 +30,6 @@ fn process(world: &World, no: MemberNo) -> Option<ProcessNow> {
         exe: BINARY.to_owned(),
         exe_replaced: member.binary != Some(process.release),
         exe_sha256: Some(world.releases[process.release].digest),
-        uptime: Duration::ZERO,
-        unit: None,
     })
 }
 
@@ -144,12 +142,10 @@ impl SimMember<'_> {
             Some(ProcessNow { pid, started, exe, exe_replaced, .. }) => StartOutcome::Running(Started {
                 pid,
                 started,
-                ready: !is_supervised || world.is_ready(no),
                 exe,
                 exe_replaced,
                 // systemd does not report this.
                 already: was_running && !is_supervised,
-                unit: None,
             }),
             None => {
                 StartOutcome::Died(Death { exit: Some(Exit::Code(1)), said: Vec::new(), log: Vec::new(), unit: None })
@@ -181,7 +177,7 @@ impl MemberRuntime for SimMember<'_> {
                 }
                 Some(now)
             });
-            Ok(now.await?.map_or(MemberNow::Stopped { last_exit: None, unit: None }, MemberNow::Running))
+            Ok(now.await?.map_or(MemberNow::Stopped, MemberNow::Running))
         })
     }
 
@@ -193,7 +189,7 @@ impl MemberRuntime for SimMember<'_> {
                 run.check_membership_stop(no);
             });
             let signaled = self.command("stop", |run| if run.is_faked() { Ok(None) } else { run.terminate(no, room) });
-            let Some(pid) = signaled.await? else { return Ok(StopOutcome::AlreadyStopped { last_exit: None }) };
+            let Some(pid) = signaled.await? else { return Ok(StopOutcome::AlreadyStopped) };
             let is_gone = self.bridge.wait_until(millis(timeout), |world| world.members[no].process.is_none()).await;
             self.end_wait("stop").await?;
             if !is_gone {
@@ -373,13 +369,14 @@ impl Installer for SimMember<'_> {
         digest: Sha256,
         store: &str,
         version: &Version,
-    ) -> Result<Kept, RuntimeError> {
+    ) -> Result<String, RuntimeError> {
         let no = self.no;
         let copied = self.change("save the old binary", |world| {
             let old = world.members[no].runs().filter(|runs| world.releases[*runs].digest == digest);
             world.keep(no, old.ok_or(Refusal::Digest)?)
         });
-        Ok(Kept { copied: copied.await?, path: staged_path(store, version, "etcd") })
+        copied.await?;
+        Ok(staged_path(store, version, "etcd"))
     }
 
     async fn find_kept(&self, digest: Sha256, store: &str, version: &Version) -> Result<Option<String>, RuntimeError> {
@@ -414,7 +411,6 @@ impl Installer for SimMember<'_> {
         let already = already.await?;
         Ok(PreparedSwap {
             swap: swap.clone(),
-            target: SwapTarget::File,
             package: None,
             kept: if already { None } else { keep.map(|keep| staged_path(keep.store, keep.version, "etcd")) },
             already,

@@ -11,8 +11,7 @@ mod trial;
 mod unit;
 
 pub(crate) use container::render_container_unit;
-pub(crate) use create_spec::member_args;
-pub use create_spec::{CopiedFile, CopiedService, CreateSpec, UnitTemplate};
+pub(crate) use create_spec::{CopiedFile, CopiedService, CreateSpec, UnitTemplate, member_args};
 #[cfg(test)]
 pub(crate) use layout::Layout;
 #[cfg(test)]
@@ -21,8 +20,7 @@ pub(crate) use layout::{KnownPaths, layout};
 pub use leftover::{Leftover, LeftoverKind};
 pub(crate) use manifest::render_manifest;
 pub use trial::{Trial, TrialProgram};
-pub use unit::Templates;
-pub(crate) use unit::{UNIT_TEMPLATE_FILE, check_user, render_unit, systemd_quote};
+pub(crate) use unit::{Templates, UNIT_TEMPLATE_FILE, check_user, render_unit, systemd_quote};
 
 use crate::facts::inventory::{ContainerFacts, Engine};
 use crate::facts::settings::SettingsKind;

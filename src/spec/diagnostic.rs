@@ -54,8 +54,6 @@ pub struct Place {
     pub file: String,
     pub line: usize,
     pub column: usize,
-    pub end_line: usize,
-    pub end_column: usize,
     /// The source lines, truncated to fit a screen. Empty if they may contain a secret.
     pub snippet: String,
     /// The number of characters cut from the start of the snippet.

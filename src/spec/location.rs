@@ -39,7 +39,6 @@ pub struct StoreLocation {
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "lowercase")]
-#[non_exhaustive]
 pub enum StoreKind {
     #[default]
     S3,

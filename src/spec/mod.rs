@@ -53,15 +53,15 @@ mod variables;
 mod tests;
 
 pub(crate) use blocks::output::OutputValue;
-pub use blocks::{default_backup_dir, default_state_dir, is_reserved_option};
-pub(crate) use blocks::{default_backup_of, tls_settings};
+pub(crate) use blocks::{default_backup_dir, default_backup_of, default_state_dir, is_reserved_option, tls_settings};
 pub use diagnostic::{Diagnostic, Diagnostics, Severity};
 pub use format::{format, text_of};
-pub use load::{Inputs, Loaded, Names, UnfitSetting, VarArgument, check, cluster_names, load, unset_variables};
-pub(crate) use load::{declared_clusters, outputs, spec_files};
+pub(crate) use load::{
+    Inputs, Loaded, Names, UnfitSetting, VarArgument, check, cluster_names, declared_clusters, load, outputs,
+    spec_files, unset_variables,
+};
 pub use rule::{RULES, SpecRule};
 pub use sensitive::without_values;
-pub(crate) use source::read_data;
-pub use source::read_pipe;
+pub(crate) use source::{read_data, read_pipe};
 pub use takes::{OptionName, Takes};
 pub use text::{did_you_mean, quoted};

@@ -12,28 +12,23 @@ use std::path::PathBuf;
 pub use backup::{BackupPolicy, Retention, RollbackPoints, Verify};
 pub use certificates::{Certificates, DeclaredCa, Pem, TlsMode};
 pub use connection::{Become, Connection, Ssh};
-pub(crate) use drift::ExposurePolicy;
-pub use drift::{DriftPolicy, NoticeUrl};
+pub(crate) use drift::{DriftPolicy, ExposurePolicy, NoticeUrl};
 pub use rollout::{
     Availability, HoldPoint, OnFailure, PreReleases, Probe, Rollout, SettingsPolicy, Toggle, Users, V2Content,
 };
 use serde::{Deserialize, Serialize};
 
 pub use super::auth::Auth;
-pub use super::azure::AzureAccount;
-pub(crate) use super::azure::AzureCloud;
+pub(crate) use super::azure::{AzureAccount, AzureCloud};
 pub use super::location::{SharedState, StoreKind, StoreLocation};
-pub(crate) use super::runtimes::ContainerEngine;
-pub use super::runtimes::{
-    Container, External, Ownership, Process, Runtime, StatefulSet, StaticPod, Systemd, store_dir,
+pub(crate) use super::runtimes::{
+    Container, ContainerEngine, External, Ownership, Process, Runtime, StatefulSet, StaticPod, Systemd, store_dir,
 };
 use crate::units::{ClusterIdentity, ClusterName, MemberName, Minor, Sha256, Version};
 
 /// The spec of one directory, with all variables, locals and functions evaluated.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Spec {
-    /// The directory that the spec was read from. Relative paths are resolved against it.
-    pub dir: PathBuf,
     pub settings: ToolSettings,
     /// At least one; names are unique.
     pub clusters: Vec<Cluster>,
@@ -346,7 +341,7 @@ impl Cluster {
 }
 
 /// Wraps an IPv6 address in brackets for use in a URL.
-fn bracketed(address: &str) -> String {
+pub(crate) fn bracketed(address: &str) -> String {
     if address.contains(':') && !address.starts_with('[') { format!("[{address}]") } else { address.to_owned() }
 }
 

@@ -60,7 +60,7 @@ fn conflict_marker(text: &str, tokens: &[Token]) -> Option<Range<usize>> {
     (!is_quoted(at)).then_some(at..at + MARKER.len())
 }
 
-/// An attribute, a block, or an invalid item, and the body that contains it.
+/// An attribute, a block, or an invalid item.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Item {
     range: Range<usize>,
@@ -68,8 +68,6 @@ struct Item {
     until: usize,
     /// The attribute's name. Empty for other items.
     name: Range<usize>,
-    /// The index of the containing body. Attributes with the same name in the same body are duplicates.
-    body: usize,
 }
 
 /// Returns the smallest item that contains `offset`.
@@ -103,11 +101,8 @@ fn is_between_elements(message: &str) -> bool {
 }
 
 enum Frame {
-    /// The body of a block that starts at offset `start` in the body `outer`.
-    Body {
-        start: usize,
-        outer: usize,
-    },
+    /// The body of a block that starts at this offset.
+    Body(usize),
     Bracket,
 }
 
@@ -115,8 +110,6 @@ enum Frame {
 fn items_of(tokens: &[Token]) -> Vec<Item> {
     let mut items = Vec::new();
     let mut frames: Vec<Frame> = Vec::new();
-    let mut body = 0;
-    let mut bodies = 0;
     // The current item: its start offset, and its name if it is an attribute.
     let mut current: Option<(usize, Range<usize>)> = None;
     let mut last_end = 0;
@@ -126,27 +119,24 @@ fn items_of(tokens: &[Token]) -> Vec<Item> {
             TokenKind::Comment => continue,
             TokenKind::Newline => {
                 if !in_expression && let Some((start, name)) = current.take() {
-                    items.push(Item { range: start..last_end, until: token.range.start, name, body });
+                    items.push(Item { range: start..last_end, until: token.range.start, name });
                 }
                 continue;
             }
             TokenKind::Open(b'{') if !in_expression && current.as_ref().is_some_and(|(_, name)| name.is_empty()) => {
                 let start = current.take().map_or(token.range.start, |(start, _)| start);
-                frames.push(Frame::Body { start, outer: body });
-                bodies += 1;
-                body = bodies;
+                frames.push(Frame::Body(start));
             }
             TokenKind::Open(_) => {
                 current.get_or_insert((token.range.start, 0..0));
                 frames.push(Frame::Bracket);
             }
             TokenKind::Close(_) => match frames.pop() {
-                Some(Frame::Body { start, outer }) => {
+                Some(Frame::Body(start)) => {
                     if let Some((start, name)) = current.take() {
-                        items.push(Item { range: start..last_end, until: token.range.start, name, body });
+                        items.push(Item { range: start..last_end, until: token.range.start, name });
                     }
-                    body = outer;
-                    items.push(Item { range: start..token.range.end, until: token.range.end, name: 0..0, body });
+                    items.push(Item { range: start..token.range.end, until: token.range.end, name: 0..0 });
                 }
                 Some(Frame::Bracket) | None => {}
             },
@@ -161,7 +151,7 @@ fn items_of(tokens: &[Token]) -> Vec<Item> {
         last_end = token.range.end;
     }
     if let Some((start, name)) = current {
-        items.push(Item { range: start..last_end, until: usize::MAX, name, body });
+        items.push(Item { range: start..last_end, until: usize::MAX, name });
     }
     items
 }

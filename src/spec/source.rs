@@ -121,12 +121,11 @@ impl Sources {
         let start = floor_boundary(text, site.start);
         let end = floor_boundary(text, site.end.max(start));
         let (line, column) = position(text, start);
-        let (end_line, end_column) = position(text, end);
         let (snippet, window, label) = match source.shown {
             Shown::Yes => snippet(text, start..end),
             Shown::No => (String::new(), 0, 0..0),
         };
-        Place { file: source.name.clone(), line, column, end_line, end_column, snippet, window, label }
+        Place { file: source.name.clone(), line, column, snippet, window, label }
     }
 }
 

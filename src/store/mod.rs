@@ -6,8 +6,7 @@
 #[cfg_attr(not(feature = "cloud-stores"), path = "without_cloud.rs")]
 mod cloud;
 
-pub use cloud::StoreError;
-pub(crate) use cloud::{Bucket, Upload};
+pub(crate) use cloud::{Bucket, StoreError, Upload};
 
 /// Identifies the content of an object, for a conditional write.
 #[derive(Debug, Clone, PartialEq, Eq)]

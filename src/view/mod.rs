@@ -30,32 +30,25 @@ pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
 
-#[cfg(any(test, feature = "fuzz"))]
-pub use crate::units::escape::is_hidden;
 pub use again::Again;
-pub(crate) use diagnostic::with_spec_warnings;
-pub use diagnostic::{diagnostics_json, diagnostics_text};
+pub(crate) use diagnostic::{diagnostics_json, diagnostics_text, with_spec_warnings};
 pub use explain::{Explained, all_rules, explain_json, explain_text, names_json, names_text};
 pub use health::drift::{check_log_text, drift_json, drift_junit, drift_junit_failed, drift_markdown, drift_text};
 pub use health::drift_page::page_html;
 pub use health::metrics::{Looked, drift_metrics, watch_metrics};
 pub use health::notice::{Alert, alerts_json, change_json};
-pub(crate) use health::status::verbose_status_text;
-pub use health::status::{status_json, status_text};
-pub(crate) use import::ignored_variables_text;
-pub use import::{import_json, import_text};
+pub(crate) use health::status::{status_json, status_text, verbose_status_text};
+pub(crate) use import::{ignored_variables_text, import_json, import_text};
 #[cfg(test)]
 pub use json::JSON_FORMAT;
 pub(crate) use json::plan_json;
 pub use json::{error_json, json_line, refusals_json, stale_json};
-pub use notes::{
-    applying_text, backup_json, changed_file_text, diff_text, report_failed_text, report_json, report_text, saved_text,
-    variable_text, version_json, version_text,
+pub(crate) use notes::{
+    applying_text, backup_json, changed_file_text, diff_text, facts_text, question_text, report_failed_text,
+    report_json, report_text, saved_text, variable_text, version_json, version_text,
 };
-pub(crate) use notes::{facts_text, question_text};
 pub use plans::choices::{choices_json, choices_text, nothing_json, nothing_text};
-pub use plans::diff::plan_text;
-pub(crate) use plans::diff::stage_text;
+pub(crate) use plans::diff::{plan_text, stage_text};
 pub use plans::graph::{GraphKind, plan_graph};
 #[cfg(test)]
 pub use plans::plan::last_line;
@@ -72,11 +65,10 @@ pub use progress::reporter::{Clock, ProgressFormat, Reporter};
 pub use progress::summary::RunSummary;
 pub use records::backups::backups_text;
 pub use records::history::{RunRecord, history_json, history_text, runs_json, runs_text};
-pub(crate) use records::maintenance::warnings_text;
-pub use records::maintenance::{
+pub(crate) use records::maintenance::{
     CleanReport, KeptBackup, Left, PruneReport, Verified, active_run_text, backup_list_text, clean_done_text,
     clean_json, clean_text, prune_json, prune_text, stale_lock_text, unlock_json, unlock_text, verified_json,
-    verified_text,
+    verified_text, warnings_text,
 };
 pub(crate) use records::migrated::{migrated_json, migrated_text};
 pub use report::{ReportInput, ReportedBackup, report_html};
@@ -84,6 +76,3 @@ pub use terminal::output::{Output, Terminal, TerminalKind};
 pub use terminal::page::{Color, Style};
 #[cfg(test)]
 pub(crate) use testing::strictness::accepted;
-
-pub use crate::session::BackupSummary;
-pub use crate::units::escape::{escape_json, escape_lines};

@@ -13,6 +13,8 @@ use insta::assert_snapshot;
 use crate::execute::event::{Event, MemberStrip};
 use crate::journal::Ending;
 use crate::plan::model::Plan;
+use crate::session::BackupSummary;
+use crate::units::escape::is_hidden;
 use crate::units::timestamp::time;
 use crate::units::{Bytes, Revision, Timestamp};
 use crate::view::testing::{fixtures, refused, runs};

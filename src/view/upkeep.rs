@@ -9,7 +9,6 @@ use crate::units::{ClusterName, MemberName, Timestamp, listed, quorate};
 use crate::view::fleet::{ClusterOutcome, Row};
 use crate::view::output::Output;
 use crate::view::terminal::page::{Page, Style, Tone};
-use crate::view::terminal::words::names;
 
 fn line(tone: Tone, text: &str, style: Style) -> String {
     let mut page = Page::new(style.unwrapped());
@@ -138,7 +137,7 @@ fn describe_agenda(done: &[DueChore], agenda: &Agenda) -> (ClusterOutcome, Strin
 fn describe_chore(DueChore { chore, members, .. }: &DueChore) -> String {
     match members.as_slice() {
         [] => format!("the rest of the {}", chore.noun()),
-        members => format!("the {} of {}", chore.noun(), names(members)),
+        members => format!("the {} of {}", chore.noun(), listed(members)),
     }
 }
 
@@ -160,7 +159,7 @@ fn describe_hindrance(hindrance: &Hindrance) -> String {
         Hindrance::CopiedMajority { member, copies } => format!(
             "{member} may be the member with the right data, because the members have differed with no majority, and {} may \
              have copied the leader's database since",
-            names(copies)
+            listed(copies)
         ),
         Hindrance::UnitByHand { member, state } => {
             let state = match state {

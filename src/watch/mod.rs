@@ -26,14 +26,12 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::drift::Drift;
-pub use crate::drift::change;
-use crate::drift::latest::CHECK_TIMEOUT;
-pub use crate::drift::latest::{Counts, Last};
+use crate::drift::latest::{CHECK_TIMEOUT, Counts, Last};
 use crate::drift::sweep::LastSweep;
-pub use crate::drift::trouble::Trouble;
+use crate::drift::trouble::Trouble;
 #[cfg(test)]
 pub use crate::drift::trouble::WatchRule;
+use crate::drift::{Drift, change};
 use crate::spec::model::DriftPolicy;
 use crate::units::{ClusterName, Fix, Hinted, Span, Timestamp};
 use crate::view::health::metrics::MaintenanceMetrics;

@@ -5,13 +5,15 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::drift::latest::{Counts, Last};
+use crate::drift::trouble::Trouble;
 use crate::drift::{Drift, Finding};
 use crate::erased::CollectMap as _;
 use crate::spec::model::{DriftPolicy, NoticeUrl};
 use crate::units::Span;
 use crate::view::{Alert, alerts_json, change_json, json_line};
 use crate::watch::change::{Key, NotificationState, Notified, change, heard, known};
-use crate::watch::{Counts, Last, Trouble, schedule};
+use crate::watch::schedule;
 
 /// The total timeout of one attempt.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);

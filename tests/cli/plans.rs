@@ -70,7 +70,7 @@ fn a_saved_plan_renders_as_markdown_and_graphs() {
     dir.saved_plan();
     for (args, beginning) in [
         (&["show", "prod.plan", "-markdown"][..], "#"),
-        (&["graph", "prod.plan"], "flowchart"),
+        (&["graph", "prod.plan"], "---\ntitle:"),
         (&["graph", "-dot", "prod.plan"], "digraph"),
     ] {
         let output = run(&dir, args);

@@ -285,7 +285,7 @@ impl Scratch<'_> {
                 node.check_running(self.release)?;
                 let listed = node.client.v2_members().await;
                 let has = |one: &ListedMember| one.peer_urls.iter().any(|url| url == peer_url);
-                if listed.as_ref().is_ok_and(|listed| listed.members.iter().any(has)) {
+                if listed.as_ref().is_ok_and(|listed| listed.iter().any(has)) {
                     break;
                 }
                 if Instant::now() >= stop_all {
@@ -354,7 +354,7 @@ impl Scratch<'_> {
     async fn set_real_urls(&mut self, members: &[(MemberName, Vec<String>)]) -> Result<(), BackupError> {
         let Some(first) = self.nodes.first() else { return Err(BackupError::Nothing) };
         let status = first.client.v2_status().await?;
-        let listed = first.client.v2_members().await?.members;
+        let listed = first.client.v2_members().await?;
         let id_of = |name: &MemberName| listed.iter().find(|one| one.name == name.as_str()).map(|one| one.id);
         let mut order: Vec<(MemberId, &[String])> =
             members.iter().filter_map(|(name, urls)| Some((id_of(name)?, urls.as_slice()))).collect();
@@ -378,7 +378,7 @@ impl Scratch<'_> {
             let mut behind = None;
             for node in &self.nodes {
                 match node.client.v2_members().await {
-                    Ok(list) if are_listed(members, &list.members) => {}
+                    Ok(list) if are_listed(members, &list) => {}
                     Ok(_) => behind = Some((node, "it does not know all peer URLs".to_owned())),
                     Err(error) => behind = Some((node, error.to_string())),
                 }

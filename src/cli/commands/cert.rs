@@ -16,8 +16,8 @@ use crate::cli::session;
 use crate::cli::session::runtime;
 use crate::pki::{KeyAndCertificate, new_ca};
 use crate::session::{ClientSubject, CommandRule};
+use crate::units::escape::escape_lines;
 use crate::units::{Age, Timestamp};
-use crate::view::escape_lines;
 
 /// Create a CA, or issue a client certificate.
 #[derive(Debug, Args)]

@@ -23,7 +23,9 @@ use crate::cli::service::{log_style, parse_interval, parse_listen_address};
 use crate::cli::session::runtime;
 use crate::cli::signals::Signals;
 use crate::cli::{again, session};
+use crate::drift::latest::Last;
 use crate::drift::sweep::{Checked, LastSweep, SHARD_FORMAT, Shard, ShardResult, Shards};
+use crate::drift::trouble::Trouble;
 use crate::session::CommandRule;
 use crate::session::fleet::Fleet;
 use crate::spec::cluster_names;
@@ -35,7 +37,7 @@ use crate::view::{
     Looked, check_log_text, drift_json, drift_junit, drift_junit_failed, drift_metrics, error_json, json_line,
     watch_metrics,
 };
-use crate::watch::{self, CheckResult, Last, Trouble};
+use crate::watch::{self, CheckResult};
 
 const DEFAULT_MAX_AGE: Duration = Duration::from_secs(3600);
 

@@ -10,8 +10,9 @@ use crate::cli::failure::Failure;
 use crate::cli::screen::Format;
 use crate::cli::{session, specs, values};
 use crate::spec::{self, did_you_mean, quoted};
+use crate::units::escape::{escape_json, escape_lines};
 use crate::units::listed;
-use crate::view::{TerminalKind, escape_json, escape_lines, json_line, outputs};
+use crate::view::{TerminalKind, json_line, outputs};
 
 /// Show the values of the spec's outputs, without contacting any host.
 #[derive(Debug, Args)]

@@ -102,8 +102,7 @@ pub(super) async fn make(
     let screen = &context.screen;
     let extras = RollbackExtras { bump_revision: options.bump_revision, undoes_restore: options.undo_restore };
     let planned =
-        session::observe(context, session, async |events| session.plan_rollback_with(&request, extras, events).await)
-            .await;
+        session::observe(context, session, async |events| session.plan_rollback(&request, extras, events).await).await;
     match planned.map_err(|error| session_failure(error, session))? {
         RollbackPlanned::Plan(planned) => Ok(RollbackPlanning::Plan(planned)),
         RollbackPlanned::Nothing { why } => {

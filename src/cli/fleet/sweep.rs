@@ -12,6 +12,7 @@ use crate::cli::{again, session};
 use crate::drift::Drift;
 use crate::drift::latest::CHECK_TIMEOUT;
 use crate::drift::sweep::Checked;
+use crate::drift::trouble::Trouble;
 use crate::execute::StopSignal;
 use crate::session::Session;
 use crate::session::fleet::{Fleet, pool};
@@ -20,7 +21,6 @@ use crate::view::fleet::{FleetProgress, Row};
 use crate::view::{
     Output, ProgressFormat, drift_json, drift_markdown, drift_text, error_json, failure_text, json_line,
 };
-use crate::watch::Trouble;
 
 pub(in crate::cli) async fn check(context: &Context, session: &Session) -> Result<Drift, Failure> {
     let mut drift = session::drift(session).await?;

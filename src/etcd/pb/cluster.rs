@@ -103,11 +103,6 @@ pub struct StatusResponse {
     pub db_size_in_use: i64,
     #[prost(bool, tag = "10")]
     pub is_learner: bool,
-    /// 11 to 13: 3.6
-    #[prost(string, tag = "11")]
-    pub storage_version: String,
-    #[prost(int64, tag = "12")]
-    pub db_size_quota: i64,
     #[prost(message, optional, tag = "13")]
     pub downgrade_info: Option<DowngradeInfo>,
 }

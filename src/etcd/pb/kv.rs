@@ -41,8 +41,6 @@ pub struct RangeRequest {
     /// Fields 5 and 6 set the sort order. By default, keys are in byte order.
     #[prost(bool, tag = "7")]
     pub serializable: bool,
-    #[prost(bool, tag = "8")]
-    pub keys_only: bool,
     #[prost(bool, tag = "9")]
     pub count_only: bool,
 }
@@ -87,8 +85,6 @@ pub struct DeleteRangeRequest {
 pub struct DeleteRangeResponse {
     #[prost(message, optional, tag = "1")]
     pub header: Option<ResponseHeader>,
-    #[prost(int64, tag = "2")]
-    pub deleted: i64,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]

@@ -27,9 +27,8 @@ async fn speaks_v2(version: &str) {
     assert!(after.raft_index.0 >= before.raft_index.0 + 52, "{before:?} {after:?}");
     assert_eq!(after.leader, Some(after.member_id));
     let listed = client.v2_members().await.unwrap();
-    assert_eq!((listed.member_id, listed.cluster_id), (after.member_id, after.cluster_id));
-    assert_eq!(listed.members[0].name, "m1");
-    assert_eq!(listed.members[0].client_urls, [format!("http://127.0.0.1:{}", member.setup.client_port)]);
+    assert_eq!(listed[0].name, "m1");
+    assert_eq!(listed[0].client_urls, [format!("http://127.0.0.1:{}", member.setup.client_port)]);
 
     let tree = client.v2_tree(Consistency::Linearizable).await.unwrap();
     assert_eq!((tree.keys(), tree.nodes.len()), (50, 51));
@@ -140,9 +139,8 @@ async fn speaks_v3(version: &str, has: ApiFeatures) {
     assert!(status.db_size > Bytes(0) && status.raft_index.0 > 100);
 
     let listed = client.member_list().await.unwrap();
-    assert_eq!((listed.cluster_id, listed.member_id), (status.cluster_id, status.member_id));
-    assert_eq!(listed.members[0].name, "m1");
-    assert_eq!(listed.members[0].peer_urls, [format!("http://127.0.0.1:{}", member.setup.peer_port)]);
+    assert_eq!(listed[0].name, "m1");
+    assert_eq!(listed[0].peer_urls, [format!("http://127.0.0.1:{}", member.setup.peer_port)]);
     assert_eq!(client.alarms().await.unwrap(), []);
     let index = client.status().await.unwrap().raft_index;
     client.raft_noop().await.unwrap();

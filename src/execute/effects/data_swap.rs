@@ -101,7 +101,7 @@ pub async fn stop_all(
     let (last, first): (Vec<_>, Vec<_>) = members.iter().partition(|name| leader.as_ref() == Some(*name));
     let mut outcomes: Vec<(&MemberName, Result<StopOutcome, ExecuteError>)> = Vec::new();
     let is_stopped = |outcome: &Result<StopOutcome, ExecuteError>| {
-        matches!(outcome, Ok(StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped { .. }))
+        matches!(outcome, Ok(StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped))
     };
     for wave in [first, last] {
         if !outcomes.iter().all(|(_, outcome)| is_stopped(outcome)) {
@@ -119,7 +119,7 @@ pub async fn stop_all(
     for (name, outcome) in outcomes {
         match outcome {
             Ok(StopOutcome::Stopped { .. }) => stopped.push(name),
-            Ok(StopOutcome::AlreadyStopped { .. }) => {}
+            Ok(StopOutcome::AlreadyStopped) => {}
             Ok(StopOutcome::StillAlive { pid, waited, suspended }) => {
                 errors.push(
                     ExecuteError::WouldNotStop { member: name.clone(), pid, waited, suspended }.to_string().into(),
@@ -172,7 +172,7 @@ async fn find_pids<'m>(performer: &Performer<'_>, members: &'m [MemberName]) -> 
     let each = members.iter().map(async |name| {
         match performer.world.member(name).ok()?.runtime.is_running(Digest::Skip).await.ok()? {
             MemberNow::Running(now) => Some((name, now.pid)),
-            MemberNow::Stopped { .. } => None,
+            MemberNow::Stopped => None,
         }
     });
     join_all(each).await.into_iter().flatten().collect()

@@ -129,14 +129,14 @@ async fn prepare_one(
     // The file was replaced while the member was running, so only the process still has the old binary.
     let source = running_file(performer, change.member).await?;
     let kept = member.runtime.installer().keep_binary(&source, old, &store, change.from).await?;
-    Ok((kept.path, None))
+    Ok((kept, None))
 }
 
 async fn running_file(performer: &Performer<'_>, name: &MemberName) -> Result<String, ExecuteError> {
     let member = performer.world.member(name)?;
     match member.runtime.is_running(Digest::Skip).await? {
         MemberNow::Running(now) => Ok(format!("/proc/{}/exe", now.pid)),
-        MemberNow::Stopped { .. } => Err(ExecuteError::OldBinaryGone { member: name.clone() }),
+        MemberNow::Stopped => Err(ExecuteError::OldBinaryGone { member: name.clone() }),
     }
 }
 
@@ -264,7 +264,7 @@ pub(in crate::execute) async fn stop_member(
             }
             Ok(done(Detail::Stopped { took_ms: u64::try_from(took.as_millis()).unwrap_or(u64::MAX) }))
         }
-        StopOutcome::AlreadyStopped { .. } => Ok(skipped("it was not running")),
+        StopOutcome::AlreadyStopped => Ok(skipped("it was not running")),
         StopOutcome::StillAlive { pid, waited, suspended } => {
             Err(ExecuteError::WouldNotStop { member: action.member.clone(), pid, waited, suspended })
         }

@@ -34,6 +34,6 @@ async fn end_crash_loop(performer: &Performer<'_>, repair: &BinaryRepair) -> Res
         StopOutcome::StillAlive { pid, waited, suspended } => {
             Err(ExecuteError::WouldNotStop { member: repair.member.clone(), pid, waited, suspended })
         }
-        StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped { .. } => Ok(()),
+        StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped => Ok(()),
     }
 }

@@ -146,7 +146,7 @@ impl<'a> Performer<'a> {
     /// Returns whether the step's member is known to be stopped.
     pub(in crate::execute) async fn is_member_stopped(&self, step: &Step) -> bool {
         let Some(Ok(member)) = step.action.disrupts().map(|name| self.world.member(name)) else { return false };
-        matches!(member.runtime.is_running(Digest::Skip).await, Ok(MemberNow::Stopped { .. }))
+        matches!(member.runtime.is_running(Digest::Skip).await, Ok(MemberNow::Stopped))
     }
 
     /// Discards what the first attempt at a step has made of the member's data, which has changed since.

@@ -92,7 +92,7 @@ pub(super) async fn stop_for_rollback(performer: &Performer<'_>, action: &Member
         StopOutcome::StillAlive { pid, waited, suspended } => {
             Err(ExecuteError::WouldNotStop { member: name.clone(), pid, waited, suspended })
         }
-        StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped { .. } => Ok(()),
+        StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped => Ok(()),
     }
 }
 

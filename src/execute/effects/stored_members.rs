@@ -19,7 +19,7 @@ pub(super) async fn rewrite(performer: &Performer<'_>, step: &Step) -> Performed
     let world = performer.world;
     let host_work = world.host_work.ok_or(step.mismatch())?;
     let (_, through) = world.present().next().ok_or(step.mismatch())?;
-    let mut voters = through.client.member_list().await?.members;
+    let mut voters = through.client.member_list().await?;
     voters.retain(|listed| !listed.is_learner);
     for voter in &voters {
         store_again(performer, through.client, voter).await?;

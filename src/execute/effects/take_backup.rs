@@ -162,7 +162,7 @@ async fn check_removed_members(
     if action.v3.is_none() || !changes {
         return Ok(None);
     }
-    let listed = performer.world.member(&action.member)?.client.member_list().await?.members;
+    let listed = performer.world.member(&action.member)?.client.member_list().await?;
     let ids: Vec<MemberId> = listed.iter().map(|member| member.id).collect();
     let removed = performer.world.backups.removed_members(dir, &ids).await?;
     let names = listed.iter().filter(|member| removed.contains(&member.id)).map(|member| member.name.as_str());

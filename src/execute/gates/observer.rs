@@ -250,7 +250,7 @@ impl<'a> Observer<'a> {
         let wanted = if known.is_some() { Digest::Skip } else { Digest::Compute };
         let now = match handle.runtime.is_running(wanted).await {
             Ok(MemberNow::Running(now)) => now,
-            Ok(MemberNow::Stopped { .. }) => return Process::Gone,
+            Ok(MemberNow::Stopped) => return Process::Gone,
             // The host does not respond, so the process state is unknown.
             Err(_) => return Process::Unknown,
         };
@@ -265,7 +265,7 @@ impl<'a> Observer<'a> {
         }
         match handle.runtime.is_running(Digest::Compute).await {
             Ok(MemberNow::Running(now)) => now.exe_sha256.map_or(Process::Unknown, Process::Runs),
-            Ok(MemberNow::Stopped { .. }) => Process::Gone,
+            Ok(MemberNow::Stopped) => Process::Gone,
             Err(_) => Process::Unknown,
         }
     }

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-pub use crate::clock::millis;
+use crate::clock::millis;
 use crate::execute::gates::{GateObservation, Judgement};
 use crate::journal::{Entry, GateStage};
 use crate::plan::model::{Action, Gate, Step, StepId};

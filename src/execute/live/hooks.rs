@@ -137,7 +137,7 @@ impl Before {
             (Some(digest), Some(version)) if !world.cluster.runtime.uses_images() => {
                 let runtime = member_runtime(&member.host, &member.site);
                 let store = world.cluster.runtime.store();
-                runtime.installer().keep_binary(&binary.path, digest, &store, version).await.ok().map(|kept| kept.path)
+                runtime.installer().keep_binary(&binary.path, digest, &store, version).await.ok()
             }
             _ => None,
         };

@@ -34,8 +34,8 @@ use crate::execute::driver::{RunRecords, StopSignal, drive};
 use crate::execute::effects::member::copy_timeout;
 use crate::execute::interfaces::availability::{Answers, Stalled};
 use crate::execute::interfaces::environment::{
-    AvailabilityProbe, Environment, Events, HostWork, JournalWriter, LinkState, MemberHandle, MovingMember, Observer,
-    RevisionBump, Turn, TurnMoment,
+    AvailabilityProbe, Environment, Events, FinalStats, HostWork, JournalWriter, LinkState, MemberHandle, MovingMember,
+    Observer, RevisionBump, Turn, TurnMoment,
 };
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
@@ -318,7 +318,7 @@ impl AvailabilityProbe for Watcher {
         Box::pin(self.reporter().report(events))
     }
 
-    async fn end(&mut self, events: Events<'_>) -> probe::FinalStats {
+    async fn end(&mut self, events: Events<'_>) -> FinalStats {
         Watcher::end(self, events).await
     }
 }

@@ -16,7 +16,7 @@ use self::link::{EchoSource, ProbedLink};
 use crate::erased::CollectMap as _;
 use crate::etcd::{Client, EtcdError};
 use crate::execute::interfaces::availability::{Answers, Cause, LIVE_CELL, Record, RequestOutcome, Stalled};
-pub use crate::execute::interfaces::environment::FinalStats;
+use crate::execute::interfaces::environment::FinalStats;
 use crate::execute::interfaces::event::Event;
 use crate::execute::live::world::{MemberWorld, World};
 use crate::knowledge::{ClientApi, Knowledge};

@@ -26,7 +26,6 @@ pub struct HostFacts {
     /// The architecture as etcd releases name it (`amd64`, `arm64`, `ppc64le`, `s390x`), otherwise the output of `uname
     /// -m`.
     pub arch: String,
-    pub os: String,
     /// Whether systemd is the init system of the host.
     pub systemd: bool,
     /// Every process on the host that looks like etcd, whether or not it is the declared member.
@@ -144,10 +143,6 @@ pub struct UnitFacts {
     pub file_state: String,
     pub main_pid: Option<u32>,
     pub need_daemon_reload: bool,
-    /// `notify`, `simple`, …
-    pub kind: String,
-    pub restart: String,
-    pub fragment_path: Option<String>,
     pub drop_ins: Vec<String>,
     pub timeout_stop_us: Option<u64>,
     /// Services that systemd stops together with this unit, because they require it or are part of it.
@@ -162,5 +157,4 @@ pub struct ManagedProcess {
     pub dir: String,
     /// The PID from the PID file, if that process is alive and belongs to this member.
     pub pid: Option<u32>,
-    pub args: Vec<String>,
 }

@@ -133,7 +133,6 @@ pub struct BinaryFacts {
     /// unchanged. Not stored, and no decision depends on it.
     pub print: Option<String>,
     pub size: Option<Bytes>,
-    pub owner: String,
     /// Octal, such as `755`.
     pub mode: String,
     /// It is unknown whether the file exists, because the probing account cannot access its directory.

@@ -7,8 +7,7 @@ mod table;
 pub use drift::{Nature, Severity};
 use serde::Serialize;
 use table::DEFINITIONS;
-pub(crate) use table::DoctorCheck;
-pub use table::{Check, PlanRule};
+pub(crate) use table::{Check, DoctorCheck, PlanRule};
 
 use crate::erased::Order as _;
 use crate::facts::survey::{Survey, SurveyedMember};

@@ -39,8 +39,7 @@ use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::knowledge::Knowledge;
 use crate::spec::model::Cluster;
-use crate::units::{ClusterId, MemberName, Timestamp};
-pub(crate) use crate::units::{HostAction, SpecEdit};
+use crate::units::{ClusterId, HostAction, MemberName, SpecEdit, Timestamp};
 
 #[derive(Clone, Copy)]
 pub(crate) struct DiagnosisInput<'a> {

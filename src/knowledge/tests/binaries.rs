@@ -78,7 +78,7 @@ fn the_parser_agrees(text: &str) {
             FlagState::Absent { .. } | FlagState::Unknown => {
                 absent.insert(flag.name.clone());
             }
-            FlagState::Accepted | FlagState::Deprecated { .. } | FlagState::Ignored => {
+            FlagState::Accepted | FlagState::Deprecated | FlagState::Ignored => {
                 accepted.push(argument(&flag.name, flag.kind));
             }
         }

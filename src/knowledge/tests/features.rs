@@ -56,7 +56,7 @@ async fn features_match_the_data(text: &str) {
         (Feature::V2LeaderPath, path("/v2/members/leader").await),
         (Feature::Metrics, path("/metrics").await),
         (Feature::AppliedIndexInStatus, status.as_ref().is_ok_and(|status| status.raft_applied_index.is_some())),
-        (Feature::StorageVersion, status.as_ref().is_ok_and(|status| status.storage_version.is_some())),
+        (Feature::StorageVersion, get(port, "/version").await.1.contains("\"storage\"")),
         (Feature::HashKv, is_implemented(client.hash_kv(Revision(0)).await)),
         (Feature::MoveLeader, is_implemented(client.move_leader(MemberId(1)).await)),
     ];

@@ -45,7 +45,7 @@ fn check(knowledge: &Knowledge, name: &str, minor: Minor, expected: Option<&Cell
     };
     let state = match flag.state(&newest) {
         FlagState::Accepted => 'P',
-        FlagState::Deprecated { .. } => 'D',
+        FlagState::Deprecated => 'D',
         FlagState::Ignored => 'I',
         FlagState::Absent { .. } | FlagState::Unknown => '-',
     };

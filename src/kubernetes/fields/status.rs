@@ -31,10 +31,6 @@ impl<'a> ContainerStatus<'a> {
         self.0["state"]["running"].is_object()
     }
 
-    pub fn uptime(self) -> Duration {
-        time_since(&self.0["state"]["running"]["startedAt"]).unwrap_or_default()
-    }
-
     pub fn termination(self) -> Option<Termination<'a>> {
         self.0["state"].get("terminated").map(Termination)
     }

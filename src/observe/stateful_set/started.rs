@@ -62,7 +62,7 @@ impl StartReport {
             running.environment.retain(|(name, _)| mentioned.contains(name));
         }
         for (name, value) in &self.used {
-            let is_mere_default = variable(defined, name).is_none() && DEFAULTS.contains(&(name, value));
+            let is_mere_default = defined.variable(name).is_none() && DEFAULTS.contains(&(name, value));
             if !is_mere_default {
                 set_variable(&mut running, name, value);
             }
@@ -77,10 +77,6 @@ fn used_variable<'l>(line: &'l str, entry: &'l Value) -> Option<(&'l str, &'l st
         return entry["variable-name"].as_str().zip(entry["variable-value"].as_str());
     }
     line.split_once(USED_VARIABLE)?.1.strip_prefix(' ')?.split_once('=')
-}
-
-fn variable<'s>(sources: &'s Sources, name: &str) -> Option<&'s str> {
-    sources.environment.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
 }
 
 fn set_variable(sources: &mut Sources, name: &str, value: &str) {
@@ -102,8 +98,8 @@ pub(super) fn next_start(next: Defined, present: &Defined, running: &Sources) ->
     let mut sources = next.sources;
     let has_same_script = next.launch.arguments().is_none() && next.launch.words() == present.launch.words();
     for (name, value) in &running.environment {
-        let defined = variable(&sources, name);
-        if defined == variable(&present.sources, name) && defined.map_or(has_same_script, is_unresolved) {
+        let defined = sources.variable(name);
+        if defined == present.sources.variable(name) && defined.map_or(has_same_script, is_unresolved) {
             set_variable(&mut sources, name, value);
         }
     }

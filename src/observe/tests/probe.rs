@@ -235,7 +235,7 @@ fn reports_a_managed_process_with_its_data_and_releases() {
         assert_eq!(result.staged[0].0, "3.2.32");
         assert!(result.digest(Some(&result.staged[0].1)).is_some());
         assert_eq!(result.managed.as_ref().unwrap().pid.map(|pid| pid.to_string()), Some(member.pid()));
-        assert_eq!((result.os.as_str(), result.lacks.len()), ("linux", 0));
+        assert_eq!(result.lacks.len(), 0);
     }
 }
 

@@ -17,7 +17,7 @@ pub use crate::plan::preconditions::checks::readd::{check_rollback, rolls_back_b
 use crate::plan::preconditions::data_swap;
 use crate::plan::rules::PlanRule;
 pub use crate::plan::steps::readd::{FOR_CLIENTS, needed, operations};
-use crate::plan::steps::summary::rung;
+use crate::plan::steps::summary::clients;
 use crate::plan::steps::upgrade::{StepInputs, finish_at, health_gates_by_name, member_gates};
 use crate::spec::model::{OnFailure, Toggle};
 use crate::units::Problem;
@@ -54,7 +54,7 @@ pub fn finish(input: &Input<'_>, note: &Replacement) -> Result<Plan, Vec<Refusal
     finish_step(&from, member, note, binary, old_entry, &mut steps);
     let why = "all members must be serving, with the declared member list, which completes the interrupted re-add";
     finish_at(&from, &note.to, why, health_gates_by_name(&from), &mut steps);
-    let mut clients = rung::client_notes(input, &note.from, &steps);
+    let mut clients = clients::notes(input, &note.from, &steps);
     clients.push(FOR_CLIENTS.to_owned());
     Ok(Draft::new(PlanKind::Rollback, Some(&note.from), &note.to)
         .steps(steps, clients)

@@ -2,7 +2,7 @@
 //!
 //! The planners run until they ask for a download or a slow lookup. They report whatever else stands in the way before that.
 
-use crate::health::causes::{Cause, CauseKind, Cure, CureAction, CureStep, RepairCommand, SpecEdit, cause_of};
+use crate::health::causes::{Cause, CauseKind, Cure, CureAction, CureStep, RepairCommand, cause_of};
 use crate::plan::base::input::Input;
 use crate::plan::changes::certificates;
 use crate::plan::changes::maintenance::{self, Job};
@@ -13,7 +13,7 @@ use crate::plan::model::Refusal;
 use crate::plan::preconditions::needs::{Gathered, Lookup, Need, NoPlan, PlanResult, ProofVerdict};
 use crate::plan::rules::PlanRule;
 use crate::spec::model::{Cluster, SettingsPolicy};
-use crate::units::{MemberName, fix};
+use crate::units::{MemberName, SpecEdit, fix};
 
 /// The caller makes the first. The others can only add refusals.
 const SKIPPED_LOOKUPS: [Lookup; 3] = [Lookup::NewMembers, Lookup::PeerNames, Lookup::Packages];

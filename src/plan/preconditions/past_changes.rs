@@ -7,7 +7,6 @@ use crate::units::{MemberName, Revision, Sha256, Timestamp, Version};
 /// A run that changed the members' version, as recorded in the state directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LastRun {
-    pub run: String,
     pub from: Version,
     pub to: Version,
     /// The digest of each member's binary before the run.

@@ -177,7 +177,7 @@ fn take_raft_snapshots(from: &StepInputs<'_>, to_change: &[SurveyedMember<'_>], 
     let Some(needed) = raft_snapshots::needed(from.knowledge, from.path, from.survey, to_change) else {
         return;
     };
-    let estimate = raft_snapshots::estimate(&needed);
+    let estimate = estimate::raft_snapshots(&needed);
     let to = &from.path.to;
     let why = match needed.v2_keys {
         V2KeysInSnapshot::Refused => {

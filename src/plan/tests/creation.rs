@@ -371,7 +371,7 @@ fn existing_member_directory_blocks_a_process_member() {
     let mut taken = empty_hosts("3.2.32").processes();
     assert!(matches!(taken.cluster.runtime, Runtime::Process(_)));
     taken = taken.host("m3", |host| {
-        host.managed = Some(ManagedProcess { dir: "/home/me/etcd/m3".to_owned(), pid: None, args: Vec::new() });
+        host.managed = Some(ManagedProcess { dir: "/home/me/etcd/m3".to_owned(), pid: None });
     });
     assert_snapshot!(taken.refused("hosts-empty"));
 }

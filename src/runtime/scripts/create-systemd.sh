@@ -26,8 +26,6 @@ main() {
         restorecon -R -- "$file" "$data" "$bin" >/dev/null 2>&1
     fi
     errors=$({ systemctl enable --no-reload -- "$unit" && systemctl daemon-reload; } 2>&1) || refuse failed "enabling $unit: $errors"
-    unit_props "$unit"
-    emit file-state "$prop_file"
     finish ok
 }
 

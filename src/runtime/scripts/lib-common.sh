@@ -398,8 +398,4 @@ report_process() {
         digest "/proc/$1/exe"
         emit digest "$digest"
     fi
-    now
-    # $started is in hundredths of a second since boot, because USER_HZ is 100 on every platform that etcd is released
-    # for.
-    emit uptime "$((now - started))"
 }

@@ -19,6 +19,4 @@ report_container_process() { # PID WANT-DIGEST FILE
         digest "/proc/$1/exe"
         emit digest "$digest"
     fi
-    now
-    emit uptime "$((now - started))"
 }

@@ -3,8 +3,8 @@
 
 # Saves SOURCE as STORE/VERSION/etcd. Arguments: SOURCE EXPECTED-DIGEST STORE VERSION.
 #
-# If another build of that version is already there, the name gets a digest suffix. Sets $saved to the path, and $copied
-# to whether a copy was needed. The caller sets $known to the digest of SOURCE if it has just computed it, or to empty.
+# If another build of that version is already there, the name gets a digest suffix. Sets $saved to the path. The caller
+# sets $known to the digest of SOURCE if it has just computed it, or to empty.
 save_binary() {
     save_file "$@"
     record_digest "$2"
@@ -22,7 +22,6 @@ save_file() {
         set_access "$3" 755 2>/dev/null
     }
     saved=$3/$4/etcd
-    copied=no
     if [ -f "$saved" ]; then
         is_saved "$2" && return 0
         saved=$saved.${2%"${2#????????}"}
@@ -31,7 +30,6 @@ save_file() {
     # A hard link is free, and the swap is a rename that does not affect it. A write to the file itself would be
     # detected, because the digest of a saved binary is checked before use.
     if [ "$known" = "$2" ] && may_link "$1" && [ ! -e "$saved" ] && make_hard_link "$1" "$saved" 2>/dev/null; then
-        copied=yes
         return 0
     fi
     # The name includes the pid, because members that share a host are prepared concurrently.
@@ -53,7 +51,6 @@ save_file() {
         refuse_failed "installing $saved" "$output"
     }
     remove_file "$part"
-    copied=yes
 }
 
 # Under SELinux, a relabeling of the store would also reach the member's name for the file. Another account's file stays out of the

@@ -3,10 +3,10 @@
 # Reads a unit's properties in one call and sets the prop_* variables.
 unit_props() { # UNIT
     prop_load='' prop_active='' prop_sub='' prop_main='' prop_exec='' prop_code='' prop_status='' prop_result=''
-    prop_id='' prop_namespace='' prop_restarts='' prop_reload='' prop_file='' prop_group='' prop_type='' prop_started='' prop_dependents=''
+    prop_id='' prop_namespace='' prop_restarts='' prop_reload='' prop_group='' prop_started='' prop_dependents=''
     props=$(systemctl show --no-pager -p Id -p LogNamespace -p LoadState -p ActiveState -p SubState -p MainPID -p ExecMainPID \
-        -p ExecMainCode -p ExecMainStatus -p Result -p NRestarts -p NeedDaemonReload -p UnitFileState -p ControlGroup \
-        -p Type -p ExecMainStartTimestampMonotonic -p RequiredBy -p BoundBy -p ConsistsOf -- "$1" 2>&1)
+        -p ExecMainCode -p ExecMainStatus -p Result -p NRestarts -p NeedDaemonReload -p ControlGroup \
+        -p ExecMainStartTimestampMonotonic -p RequiredBy -p BoundBy -p ConsistsOf -- "$1" 2>&1)
     # Some versions exit with 1 on an unknown property after printing all the others, so check the output instead.
     case $nl$props in
         *"${nl}LoadState="*) ;;
@@ -28,9 +28,7 @@ unit_props() { # UNIT
             Result=*) prop_result=$value ;;
             NRestarts=*) prop_restarts=$value ;;
             NeedDaemonReload=*) prop_reload=$value ;;
-            UnitFileState=*) prop_file=$value ;;
             ControlGroup=*) prop_group=$value ;;
-            Type=*) prop_type=$value ;;
             ExecMainStartTimestampMonotonic=*) prop_started=$value ;;
             RequiredBy=* | BoundBy=* | ConsistsOf=*) prop_dependents=$prop_dependents$value ;;
         esac
@@ -150,9 +148,6 @@ report_unit() {
     emit active "$prop_active"
     emit sub "$prop_sub"
     emit result "$prop_result"
-    emit restarts "${prop_restarts:-0}"
-    emit reload "$prop_reload"
-    emit file-state "$prop_file"
     # ExecMainCode is the CLD_ value of waitid: 1 exited, 2 killed, 3 dumped core, and 0 while running.
     case $prop_code in
         1) emit exit-code "$prop_status" ;;

@@ -16,9 +16,7 @@ main() {
     kind='file'
     if [ -L "$path" ]; then
         kind='link'
-        emit target "$(readlink -- "$path")"
     fi
-    emit kind "$kind"
     file=$path
     if [ "$kind" = link ]; then must_resolve "$path" && file=$resolved_path; fi
     fingerprint "$file"

@@ -4,6 +4,5 @@ main() {
     known=
     save_binary "$@"
     emit path "$saved"
-    emit copied "$copied"
     finish ok
 }

@@ -8,6 +8,5 @@ main() {
     remove_tree "$work_dir"
     record_image "$saved" "$3" "$2"
     emit path "$saved"
-    emit copied "$copied"
     finish ok
 }

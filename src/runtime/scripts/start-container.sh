@@ -20,7 +20,6 @@ main() {
         report_unit
         start_dependents "$unit"
     fi
-    emit ready yes
     report_container_process "$pid" no "$image_file"
     finish ok
 }

@@ -17,7 +17,6 @@ main() {
         fi
         short_sleep 1
     done
-    emit ready yes
     report_container_process "$pid" no "$image_file"
     finish ok
 }

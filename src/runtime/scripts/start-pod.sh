@@ -64,7 +64,6 @@ watch_start() {
 }
 
 report_started() {
-    emit ready no
     report_container_process "$pid" no "$manifest"
     finish ok
 }

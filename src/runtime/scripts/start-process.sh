@@ -66,7 +66,6 @@ exit_if_running() {
 }
 
 ready() {
-    emit ready yes
     emit pid "$pid"
     emit started "$started"
     read_exe "$pid"

@@ -39,7 +39,6 @@ main() {
         joined) wait && end_joining_if_logged "$unit" "$7" >/dev/null 2>&1 ;;
     esac
     report_unit
-    emit type "$prop_type"
     case $prop_active:$prop_sub in
         active:*) ready=yes ;;
         activating:auto-restart*) ready= ;;
@@ -51,7 +50,6 @@ main() {
         ready=
     fi
     if [ -n "$ready" ] && [ "${prop_main:-0}" != 0 ] && read_process "$prop_main"; then
-        emit ready "$ready"
         emit pid "$prop_main"
         emit started "$started"
         read_exe "$prop_main"

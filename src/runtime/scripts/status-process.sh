@@ -2,12 +2,6 @@
 main() {
     must_resolve_dir "$1"
     dir=$resolved_path
-    if find_process "$dir"; then
-        emit active active
-        report_process "$pid" "$2"
-    else
-        emit active inactive
-        report_last_exit "$dir"
-    fi
+    if find_process "$dir"; then report_process "$pid" "$2"; fi
     finish ok
 }

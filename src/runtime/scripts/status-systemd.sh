@@ -2,7 +2,6 @@
 main() {
     unit=$1 want=$2
     unit_props "$unit"
-    report_unit
     main_pid=${prop_main:-0}
     [ "$main_pid" != 0 ] || finish ok
     read_exe "$main_pid"

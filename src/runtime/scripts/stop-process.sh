@@ -6,7 +6,6 @@ main() {
     max=$2 data=$3 wal=$4 space_check=$5
     if ! find_process "$dir"; then
         emit was inactive
-        report_last_exit "$dir"
         refuse_if_in_use
         finish ok
     fi

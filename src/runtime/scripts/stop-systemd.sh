@@ -5,7 +5,6 @@ main() {
     was=$prop_active
     [ "$was" != active ] || check_disk_space "$data" "$wal" "$space_check"
     emit was "$was"
-    emit reload "$prop_reload"
     if [ -n "$prop_dependents" ]; then
         find_dependents "$unit"
         [ -z "$dependents" ] || append_to_file "$(dependents_file "$unit")" printf %s "$dependents"

@@ -139,11 +139,9 @@ impl SetMember<'_> {
         StartOutcome::Running(Started {
             pid: POD_PID,
             started: container_number(pod),
-            ready: pod.is_ready(),
             exe: self.site.binary.clone(),
             exe_replaced: false,
             already,
-            unit: None,
         })
     }
 
@@ -182,7 +180,7 @@ impl MemberRuntime for SetMember<'_> {
         Box::pin(async move {
             let pod = self.pod().await?;
             if !pod.is_running() || pod.is_stopped() {
-                return Ok(MemberNow::Stopped { last_exit: last_exit(&pod), unit: None });
+                return Ok(MemberNow::Stopped);
             }
             let host = self.installer.host;
             let exe_sha256 = match digest {
@@ -198,8 +196,6 @@ impl MemberRuntime for SetMember<'_> {
                 exe: self.site.binary.clone(),
                 exe_replaced: false,
                 exe_sha256,
-                uptime: pod.etcd_status().uptime(),
-                unit: None,
             }))
         })
     }
@@ -222,7 +218,7 @@ impl MemberRuntime for SetMember<'_> {
             let exit = last_exit(&self.pod().await?);
             Ok(match pod.is_running() {
                 true => StopOutcome::Stopped { exit, took: since.elapsed() },
-                false => StopOutcome::AlreadyStopped { last_exit: exit },
+                false => StopOutcome::AlreadyStopped,
             })
         })
     }

@@ -58,7 +58,6 @@ async fn a_file_is_replaced_in_one_rename_and_keeps_its_owner_and_mode() {
     }
     let before = fs::metadata(&b.path).unwrap();
     let prepared = prepare_swap(&fixture.host, &b.swap(), None).await.unwrap();
-    assert_eq!(prepared.target, SwapTarget::File);
     assert_eq!(b.now(), b.old, "preparing changes nothing");
     assert_eq!(commit_swap(&fixture.host, &prepared).await.unwrap(), SwapState::Swapped);
     assert_eq!(b.now(), b.new);
@@ -79,17 +78,15 @@ async fn a_link_is_retargeted_and_restored() {
     symlink("../bin/etcd", fixture.path("link/etcd")).unwrap();
     b.path = fixture.text("link/etcd");
     let kept = keep_binary(&fixture.host, &b.path, b.old, &fixture.text("store"), &OLD).await.unwrap();
-    let (state, prepared) = swap_binary(&fixture.host, &b.swap()).await.unwrap();
+    let (state, _) = swap_binary(&fixture.host, &b.swap()).await.unwrap();
     assert_eq!(state, SwapState::Swapped);
-    let SwapTarget::Link { old_target } = prepared.target else { panic!("it is a link") };
-    assert_eq!(old_target, "../bin/etcd");
     assert_eq!(fs::read_link(&b.path).unwrap().to_str().unwrap(), b.staged);
     assert_eq!(digest_of(&fixture.path("bin/etcd")), b.old, "the link's old target is unchanged");
 
     let mut back = SwapBack {
         path: b.path.clone(),
-        kept: kept.path.clone(),
-        old_target: Some(old_target),
+        kept: kept.clone(),
+        old_target: Some("../bin/etcd".to_owned()),
         old: b.old,
         new: b.new,
     };
@@ -100,7 +97,7 @@ async fn a_link_is_retargeted_and_restored() {
     fs::remove_file(fixture.path("bin/etcd")).unwrap();
     back.old_target = Some("../bin/etcd".to_owned());
     assert_eq!(swap_back(&fixture.host, &back).await.unwrap(), SwapState::Swapped);
-    assert_eq!(fs::read_link(&b.path).unwrap().to_str().unwrap(), kept.path);
+    assert_eq!(fs::read_link(&b.path).unwrap().to_str().unwrap(), kept);
 }
 
 #[tokio::test]
@@ -109,12 +106,14 @@ async fn the_old_binary_is_saved_and_restored() {
     let b = binaries(&fixture);
     let store = fixture.text("store");
     let kept = keep_binary(&fixture.host, &b.path, b.old, &store, &OLD).await.unwrap();
-    assert_eq!(kept, Kept { path: format!("{store}/3.1.20/etcd"), copied: true });
-    assert!(!keep_binary(&fixture.host, &b.path, b.old, &store, &OLD).await.unwrap().copied);
-    assert_eq!(find_kept(&fixture.host, b.old, &store, &OLD).await.unwrap().as_ref(), Some(&kept.path));
+    assert_eq!(kept, format!("{store}/3.1.20/etcd"));
+    let inode = fs::metadata(&kept).unwrap().ino();
+    keep_binary(&fixture.host, &b.path, b.old, &store, &OLD).await.unwrap();
+    assert_eq!(fs::metadata(&kept).unwrap().ino(), inode, "it is not copied again");
+    assert_eq!(find_kept(&fixture.host, b.old, &store, &OLD).await.unwrap().as_ref(), Some(&kept));
     assert_eq!(find_kept(&fixture.host, b.new, &store, &OLD).await.unwrap(), None);
     swap_binary(&fixture.host, &b.swap()).await.unwrap();
-    let back = SwapBack { path: b.path.clone(), kept: kept.path, old_target: None, old: b.old, new: b.new };
+    let back = SwapBack { path: b.path.clone(), kept: kept, old_target: None, old: b.old, new: b.new };
     assert_eq!(swap_back(&fixture.host, &back).await.unwrap(), SwapState::Swapped);
     assert_eq!(b.now(), b.old);
     assert_eq!(swap_back(&fixture.host, &back).await.unwrap(), SwapState::Already);
@@ -150,7 +149,7 @@ async fn a_saved_binary_has_a_digest_file_until_it_is_replaced() {
     let fixture = Fixture::new().await;
     let b = binaries(&fixture);
     let store = fixture.text("store");
-    let kept = keep_binary(&fixture.host, &b.path, b.old, &store, &OLD).await.unwrap().path;
+    let kept = keep_binary(&fixture.host, &b.path, b.old, &store, &OLD).await.unwrap();
     let digest_file = format!("{kept}.sha256");
     assert_eq!(fs::read_to_string(&digest_file).unwrap(), format!("{}  etcd\n", b.old));
     let other = Program { name: "etcd".to_owned(), local: b.staged.clone().into(), digest: b.new };
@@ -172,7 +171,7 @@ async fn hard_linked_binaries_can_be_saved_concurrently() {
         let kept =
             join_all(names.iter().map(async |name| keep_binary(&fixture.host, name, b.old, &store, &OLD).await)).await;
         for kept in kept {
-            assert_eq!(digest_of(kept.unwrap().path.as_ref()), b.old);
+            assert_eq!(digest_of(kept.unwrap().as_ref()), b.old);
         }
         assert_no_partial_files(&fixture);
         fs::remove_dir_all(&store).unwrap();
@@ -199,9 +198,9 @@ async fn another_build_of_the_same_version_is_kept_beside_the_staged_one() {
     let store = fixture.text("store");
     let staged = program(&fixture.path("store/3.1.20/etcd"), "upstream's build");
     let kept = keep_binary(&fixture.host, &b.path, b.old, &store, &OLD).await.unwrap();
-    assert_eq!(kept.path, format!("{store}/3.1.20/etcd.{}", b.old.short()));
+    assert_eq!(kept, format!("{store}/3.1.20/etcd.{}", b.old.short()));
     assert_eq!(digest_of(&fixture.path("store/3.1.20/etcd")), staged);
-    assert_eq!(find_kept(&fixture.host, b.old, &store, &OLD).await.unwrap(), Some(kept.path));
+    assert_eq!(find_kept(&fixture.host, b.old, &store, &OLD).await.unwrap(), Some(kept));
 }
 
 #[tokio::test]

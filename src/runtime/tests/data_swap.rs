@@ -269,7 +269,7 @@ async fn a_corrupt_point_is_refused_before_anything_is_moved() {
     write(&format!("{}.json", member.point), r#"{"format":1}"#);
     let path = member.point.clone();
     let wal_path = Some(wal_path);
-    let point = RollbackPoint { path, wal_path, size: Bytes(6), took: Duration::ZERO, copied: true };
+    let point = RollbackPoint { path, wal_path, size: Bytes(6), copied: true };
     seal_rollback_point(&member.fixture.host, &point).await.unwrap();
     let file = format!("{}/0.wal", point.wal_path.as_ref().unwrap());
     let time = fs::metadata(&file).unwrap().modified().unwrap();

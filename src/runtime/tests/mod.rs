@@ -102,15 +102,9 @@ async fn until<T>(what: &str, mut poll: impl AsyncFnMut() -> Option<T>) -> T {
     }
 }
 
-async fn stopped(host: &Host, site: &Site) -> Option<crate::runtime::Exit> {
-    until("the member has exited", async || {
-        match member_runtime(host, site).is_running(crate::runtime::Digest::Skip).await.unwrap() {
-            // The supervisor records the exit status a moment after the process exits.
-            MemberNow::Stopped { last_exit, .. } => last_exit.map(Some),
-            MemberNow::Running(_) => None,
-        }
-    })
-    .await
+async fn stopped(host: &Host, site: &Site) {
+    let state = async || member_runtime(host, site).is_running(crate::runtime::Digest::Skip).await.unwrap();
+    until("the member has exited", async || (state().await == MemberNow::Stopped).then_some(())).await;
 }
 
 /// A small in-memory file system that is unmounted on drop.

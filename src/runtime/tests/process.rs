@@ -22,7 +22,7 @@ fn running(outcome: StartOutcome) -> Started {
 async fn now(fixture: &Fixture, site: &Site) -> ProcessNow {
     match member_runtime(&fixture.host, site).is_running(Digest::Compute).await.unwrap() {
         MemberNow::Running(now) => now,
-        MemberNow::Stopped { last_exit, .. } => panic!("it is not running: {last_exit:?}"),
+        MemberNow::Stopped => panic!("it is not running"),
     }
 }
 
@@ -59,7 +59,7 @@ async fn starts_once_shows_what_runs_and_stops_cleanly() {
     assert!(took < LONG);
     assert_eq!(
         member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap(),
-        StopOutcome::AlreadyStopped { last_exit: exit }
+        StopOutcome::AlreadyStopped
     );
 }
 
@@ -93,7 +93,7 @@ async fn a_death_at_start_comes_with_its_status_and_last_lines() {
         panic!("it is still running")
     };
     assert_eq!((death.exit, death.log), (Some(Exit::Signal(9)), vec!["second".to_owned()]));
-    assert_eq!(stopped(&fixture.host, &site).await, Some(Exit::Signal(9)));
+    stopped(&fixture.host, &site).await;
 }
 
 #[tokio::test]
@@ -113,7 +113,7 @@ async fn a_process_that_ignores_sigterm_is_reported_and_not_killed() {
     assert!(matches!(outcome, StopOutcome::StillAlive { suspended: true, .. }), "{outcome:?}");
     signal("-CONT");
     fs::write(fixture.path("run/m1/stop-now"), "").unwrap();
-    assert_eq!(stopped(&fixture.host, &site).await, Some(Exit::Code(0)));
+    stopped(&fixture.host, &site).await;
 }
 
 #[tokio::test]
@@ -125,14 +125,14 @@ async fn a_reused_pid_is_never_signaled() {
     fs::write(fixture.path("run/m1/pid"), format!("{own}\n1\n")).unwrap();
     assert_eq!(
         member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap(),
-        StopOutcome::AlreadyStopped { last_exit: None }
+        StopOutcome::AlreadyStopped
     );
     let stat = fs::read_to_string("/proc/self/stat").unwrap();
     let started = stat.rsplit(") ").next().unwrap().split(' ').nth(19).unwrap().to_owned();
     fs::write(fixture.path("run/m1/pid"), format!("{own}\n{started}\n")).unwrap();
     assert_eq!(
         member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap(),
-        StopOutcome::AlreadyStopped { last_exit: None }
+        StopOutcome::AlreadyStopped
     );
 }
 
@@ -214,7 +214,7 @@ async fn a_process_that_still_uses_the_data_is_named_after_the_stop() {
     drop(db);
     assert!(matches!(
         member_runtime(&fixture.host, &site).stop(LONG, Room::Whatever).await.unwrap(),
-        StopOutcome::AlreadyStopped { .. }
+        StopOutcome::AlreadyStopped
     ));
 }
 

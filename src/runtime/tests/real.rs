@@ -102,7 +102,6 @@ async fn upgrade_one((old_version, old): &(Version, PathBuf), (new_version, new)
     let old_digest = digest_of(old);
     let new_digest = digest_of(new);
     let kept = keep_binary(&fixture.host, &site.binary, old_digest, &store, old_version).await.unwrap();
-    assert!(!kept.copied, "it is already staged");
     let swap = Swap::to_staged(&site.binary, &staged, old_digest, new_digest);
     let prepared = prepare_swap(&fixture.host, &swap, None).await.unwrap();
 
@@ -119,10 +118,8 @@ async fn upgrade_one((old_version, old): &(Version, PathBuf), (new_version, new)
     assert_runs(&fixture, &site, new).await;
 
     stop_cleanly(&fixture, &site).await;
-    let point = copy_data_dir(&fixture.host, &site, &request(new_version), LONG, &|_| {}).await.unwrap();
-    eprintln!("copy of {} in {:?}", point.size, point.took);
-    let back =
-        SwapBack { path: site.binary.clone(), kept: kept.path, old_target: None, old: old_digest, new: new_digest };
+    copy_data_dir(&fixture.host, &site, &request(new_version), LONG, &|_| {}).await.unwrap();
+    let back = SwapBack { path: site.binary.clone(), kept: kept, old_target: None, old: old_digest, new: new_digest };
     swap_back(&fixture.host, &back).await.unwrap();
     assert_eq!(digest_of(site.binary.as_ref()), old_digest);
 }

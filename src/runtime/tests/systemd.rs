@@ -158,8 +158,6 @@ async fn a_member_is_created_upgraded_and_rolled_back_under_systemd() {
 
     let cursor = member_runtime(host, &site).log_cursor().await.unwrap();
     let started = running(member_runtime(host, &site).start(LONG).await.unwrap());
-    assert!(started.ready, "{started:?}");
-    assert_eq!(started.unit.as_ref().unwrap().file_state, "enabled");
     // systemd must parse the quoted arguments back to the original ones.
     let cmdline = lab.sh(&format!("tr '\\0' '\\n' </proc/{}/cmdline", started.pid)).await;
     assert_eq!(cmdline.lines().skip(1).map(str::to_owned).collect::<Vec<_>>(), member_args(&spec).unwrap());
@@ -210,7 +208,6 @@ async fn a_member_is_created_upgraded_and_rolled_back_under_systemd() {
         point.size,
         started_at.elapsed()
     );
-    assert!(started.ready);
     let MemberNow::Running(now) = member_runtime(host, &site).is_running(Digest::Compute).await.unwrap() else {
         panic!("it is down")
     };
@@ -223,7 +220,7 @@ async fn a_member_is_created_upgraded_and_rolled_back_under_systemd() {
     ));
     assert!(matches!(
         member_runtime(host, &site).stop(LONG, Room::Whatever).await.unwrap(),
-        StopOutcome::AlreadyStopped { .. }
+        StopOutcome::AlreadyStopped
     ));
     let kept = find_kept(host, digest_of(old), &store, old_version).await.unwrap().expect("it is staged");
     let back = SwapBack { path: site.binary.clone(), kept, old_target: None, old: digest_of(old), new: digest_of(new) };
@@ -290,23 +287,17 @@ async fn crashes_before_a_start_do_not_count_against_it() {
 
 #[tokio::test]
 #[ignore = "needs etcd and a lab"]
-async fn a_stop_that_hangs_is_reported_and_a_changed_unit_file_noticed() {
+async fn a_stop_that_hangs_is_reported() {
     let lab = Lab::open().await;
     let unit = "quorate-hangs.service";
     let exec = "ExecStart=/opt/quorate-hangs.service/etcd -c \"trap '' TERM; while [ ! -e /srv/quorate-hangs.service/go ]; do sleep 0.1; done\"";
     let site = lab.unit(unit, &["Restart=always", "TimeoutStopSec=60", exec]).await;
     let started = running(member_runtime(&lab.host, &site).start(LONG).await.unwrap());
-    assert!(!started.unit.unwrap().need_daemon_reload);
-    lab.sh(&format!("echo '# x' >>/etc/systemd/system/{unit}")).await;
-    let MemberNow::Running(now) = member_runtime(&lab.host, &site).is_running(Digest::Skip).await.unwrap() else {
-        panic!("it is down")
-    };
-    assert!(now.unit.unwrap().need_daemon_reload);
     let outcome = member_runtime(&lab.host, &site).stop(Duration::from_secs(1), Room::Whatever).await.unwrap();
     assert!(matches!(outcome, StopOutcome::StillAlive { pid, .. } if pid == started.pid), "{outcome:?}");
     lab.sh("touch /srv/quorate-hangs.service/go").await;
     let outcome = member_runtime(&lab.host, &site).stop(LONG, Room::Whatever).await.unwrap();
-    assert!(matches!(outcome, StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped { .. }), "{outcome:?}");
+    assert!(matches!(outcome, StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped), "{outcome:?}");
     lab.clear(unit, &site.data_dir).await;
 }
 

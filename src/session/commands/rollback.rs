@@ -25,15 +25,7 @@ pub(crate) struct RollbackExtras {
 
 impl Session {
     /// Observes the cluster, and plans a rollback.
-    pub async fn plan_rollback(
-        &self,
-        request: &RollbackRequest,
-        events: Events<'_>,
-    ) -> Result<RollbackPlanned, SessionError> {
-        self.plan_rollback_with(request, RollbackExtras::default(), events).await
-    }
-
-    pub(crate) async fn plan_rollback_with(
+    pub(crate) async fn plan_rollback(
         &self,
         request: &RollbackRequest,
         extras: RollbackExtras,

@@ -27,9 +27,9 @@ impl Session {
     /// `left`.
     fn changes(&self, left: Option<&Version>) -> Result<Vec<LastRun>, SessionError> {
         // Stop at an unreadable run: it may be an upgrade, so an earlier run must not be mistaken for the latest.
-        let read = |(id, run): (String, Result<StoredRun, StateError>)| {
+        let read = |(_, run): (String, Result<StoredRun, StateError>)| {
             let run = run.ok()?;
-            Some((id, run.plan.ok()?, run.journal.lines))
+            Some((run.plan.ok()?, run.journal.lines))
         };
         let mut changes =
             changes(&self.cluster.name, changing_runs(&self.state, &self.cluster.name)?.map_while(read), left);
@@ -66,18 +66,18 @@ impl Session {
 /// Stops at the run that moved away from the version `left`, or after the latest change if `left` is `None`.
 pub fn changes<P: Borrow<Plan>, L: Borrow<[Line]>>(
     cluster: &ClusterName,
-    newest_first: impl IntoIterator<Item = (String, P, L)>,
+    newest_first: impl IntoIterator<Item = (P, L)>,
     left: Option<&Version>,
 ) -> Vec<LastRun> {
     let mut changes: Vec<LastRun> = Vec::new();
-    for (id, plan, lines) in newest_first {
+    for (plan, lines) in newest_first {
         let plan: &Plan = plan.borrow();
         let lines: &[Line] = lines.borrow();
         if plan.cluster != *cluster || !plan.kind().moves_to_declared_version() || !started_version_change(plan, lines)
         {
             continue;
         }
-        let Some(found) = change_record(&id, plan, lines) else { continue };
+        let Some(found) = change_record(plan, lines) else { continue };
         match changes.last_mut() {
             None => changes.push(found),
             Some(last) if last.to == found.to && last.goes_down() == found.goes_down() => {
@@ -115,7 +115,7 @@ fn started_version_change(plan: &Plan, lines: &[Line]) -> bool {
     })
 }
 
-fn change_record(run: &str, plan: &Plan, lines: &[Line]) -> Option<LastRun> {
+fn change_record(plan: &Plan, lines: &[Line]) -> Option<LastRun> {
     let changed: Vec<&MemberAction> = plan.member_actions().filter(|action| action.from != action.to).collect();
     let binaries: BTreeMap<MemberName, Sha256> =
         changed.iter().filter_map(|action| Some((action.member.clone(), action.binary.old_sha256?))).collect_map();
@@ -125,7 +125,7 @@ fn change_record(run: &str, plan: &Plan, lines: &[Line]) -> Option<LastRun> {
     // A resumed run may back up a member that has the new version already. The old version cannot restore that.
     let is_of_old_version = backed_up_version(plan).is_none_or(|version| version.minor() == from.minor());
     let backup = if is_of_old_version { lines.iter().rev().find_map(backup) } else { None };
-    Some(LastRun { run: run.to_owned(), from, to: plan.summary.to.clone(), binaries, backup })
+    Some(LastRun { from, to: plan.summary.to.clone(), binaries, backup })
 }
 
 /// Returns the version of the member that the plan takes its backup from.
@@ -164,8 +164,7 @@ mod tests {
             at: Timestamp::EPOCH,
             entry: Entry::Intent { step, effect: Effect::Operate { member: member.clone(), operation } },
         };
-        let last =
-            |operation| changes(&plan.cluster, [("r1".to_owned(), plan.clone(), vec![intent(operation)])], None).pop();
+        let last = |operation| changes(&plan.cluster, [(plan.clone(), vec![intent(operation)])], None).pop();
         let stop = Operation::Stop { timeout: crate::units::Span::from_secs(1) };
         assert_eq!(last(stop).unwrap().to, plan.summary.to);
         assert!(last(Operation::HandOver { how: crate::plan::model::HandOver::None }).is_none());

@@ -62,8 +62,7 @@ pub fn blocks_accepting(attribute: &str) -> impl Iterator<Item = &'static str> {
 pub(crate) use certificates::tls_settings;
 pub use cluster::{DecodedCluster, SCHEMA as IN_CLUSTER};
 pub use cluster_group::{MAX_CLUSTERS, read as read_clusters};
-pub use policies::default_backup_dir;
-pub(crate) use policies::default_backup_of;
+pub(crate) use policies::{default_backup_dir, default_backup_of};
 pub use settings::{is_reserved_option, reserved_option_hint};
 pub use shared::compare as compare_clusters;
 pub use tool::{default_state_dir, read as read_tool_settings};

@@ -145,7 +145,6 @@ fn every_block_and_attribute_is_read() {
 fn a_short_spec_gets_the_defaults() {
     let fixture = cluster_with("");
     let spec = fixture.spec();
-    assert_eq!(spec.dir, fixture.path());
     assert_eq!(spec.settings.state_dir, fixture.path().join(".quorate"));
     let mut cluster = spec.clusters.into_iter().next().unwrap();
     assert_eq!(cluster.backup.dir, fixture.path().join(".quorate/backups"));

@@ -20,7 +20,7 @@ use crate::view::plans::stages::{is_downgrade, later_title};
 use crate::view::plans::step::{diff_tone, settings_of};
 use crate::view::rehearsal::write_mention;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{count, grouped, names, sentence, span};
+use crate::view::terminal::words::{count, grouped, sentence, span};
 
 const NUMBER_WIDTH: usize = 4;
 /// Where the text of a step begins.
@@ -243,7 +243,7 @@ fn write_installed_paths(page: &mut Page, plan: &Plan) {
         }
     }
     for (paths, members) in blocks.iter().filter(|(paths, _)| !paths.is_empty()) {
-        write_attribute(page, 2, "+", "files", &format!("on {}", names(members)));
+        write_attribute(page, 2, "+", "files", &format!("on {}", listed(members)));
         for path in paths {
             page.verbatim(6, Tone::Good, &escape(&format!("+ {path}")));
         }
@@ -309,7 +309,7 @@ fn write_options<'a>(page: &mut Page, indent: usize, steps: impl Iterator<Item =
     }
     for (lines, members) in blocks {
         let members: Vec<MemberName> = members.into_iter().collect();
-        write_attribute(page, indent, "~", "options", &format!("on {}", names(&members)));
+        write_attribute(page, indent, "~", "options", &format!("on {}", listed(&members)));
         for line in lines {
             page.verbatim(indent + 4, diff_tone(&line), &escape(&line));
         }

@@ -1,8 +1,7 @@
 //! Where a plan shows the pause after the first member.
 
 use crate::plan::model::{FirstMemberHold, Plan, Rung, StepId};
-use crate::units::MemberName;
-use crate::view::terminal::words::names;
+use crate::units::{MemberName, listed};
 
 /// Returns the line about the pause and the step that follows it, if they are in this rung of `stage`.
 pub(super) fn pause_line(stage: &Plan, rung: &Rung) -> Option<(StepId, String)> {
@@ -16,7 +15,7 @@ pub(super) fn pause_line(stage: &Plan, rung: &Rung) -> Option<(StepId, String)> 
         }
         FirstMemberHold::Continues(paused) => {
             let done: Vec<MemberName> = paused.done.iter().cloned().collect();
-            Some((first_turn, format!("run {} paused; this run continues after {}", paused.run, names(&done))))
+            Some((first_turn, format!("run {} paused; this run continues after {}", paused.run, listed(&done))))
         }
     }
 }

@@ -4,9 +4,9 @@ use crate::execute::member::{LEADER_TRANSFER_TIMEOUT, copy_timeout};
 use crate::journal::Effect;
 use crate::plan::model::{Action, FIRST_KEY, Gate, HandOver, MemberAction, MoveOperation, Operation, Plan, Step, Undo};
 use crate::spec::model::OnFailure;
-use crate::units::{MemberName, Sha256, Span, Version, quorate};
+use crate::units::{MemberName, Sha256, Span, Version, listed, quorate};
 use crate::view::plans::actions::{certificates, describe, membership};
-use crate::view::terminal::words::{format_duration, grouped, names, span};
+use crate::view::terminal::words::{format_duration, grouped, span};
 
 /// A gate's condition and timeout. The step's `subject` is not named, so that every member step has the same text.
 pub fn gate(gate: &Gate, subject: Option<&MemberName>) -> String {
@@ -68,7 +68,7 @@ fn together(alike: &[Gate], subject: Option<&MemberName>) -> String {
     let members: Vec<MemberName> = members.collect();
     match binary_of(&alike[0]) {
         Some((version, sha256)) if members.len() > 1 => {
-            format!("{} run {version} (sha256 {})", names(&members), sha256.short())
+            format!("{} run {version} (sha256 {})", listed(&members), sha256.short())
         }
         _ => condition(&alike[0], subject),
     }
@@ -98,12 +98,12 @@ fn condition(gate: &Gate, subject: Option<&MemberName>) -> String {
         Gate::StorageReadable { minor, .. } => {
             format!("every member has storage version {minor}, which the older binaries can read")
         }
-        Gate::Serving { members, .. } => format!("{} healthy, with a leader among them", names(members)),
+        Gate::Serving { members, .. } => format!("{} healthy, with a leader among them", listed(members)),
         Gate::Voters { members, .. } => {
-            format!("{} healthy and caught up, with one leader and the expected voters", names(members))
+            format!("{} healthy and caught up, with one leader and the expected voters", listed(members))
         }
         Gate::DeclaredMembers { names: declared, .. } => {
-            format!("the member list is {}, as declared", names(declared))
+            format!("the member list is {}, as declared", listed(declared))
         }
     }
 }
@@ -298,7 +298,7 @@ pub fn effect<'a>(effect: &'a Effect, action: Option<&Action>) -> (Option<&'a Me
         Effect::Operate { member, operation: what } => (Some(member), operation(what, member_action)),
         Effect::Create { member } => (Some(member), "create it".to_owned()),
         Effect::StartTogether => match action {
-            Some(Action::StartTogether { members }) => (None, format!("start {}, all at once", names(members))),
+            Some(Action::StartTogether { members }) => (None, format!("start {}, all at once", listed(members))),
             _ => (None, "start members, all at once".to_owned()),
         },
         Effect::ReadyData => (None, "stage copies of the rollback points".to_owned()),

@@ -19,7 +19,7 @@ use crate::view::progress::availability::{answers_sentence, stall_sentence};
 use crate::view::progress::drill::DrillFigures;
 use crate::view::progress::logs;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{checks, count, format_duration, grouped, milliseconds, names};
+use crate::view::terminal::words::{checks, count, format_duration, grouped, milliseconds};
 
 /// A run that has ended or is in progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -388,7 +388,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 PlanKind::EditKubeadmConfig => "is described by kubeadm-config".to_owned(),
                 PlanKind::Restart if summary.only_ends_turns => "has all its members back in service".to_owned(),
                 PlanKind::Restart if !summary.restarts_only.is_empty() => {
-                    format!("is healthy after the restart of {}", names(&summary.restarts_only))
+                    format!("is healthy after the restart of {}", listed(&summary.restarts_only))
                 }
                 PlanKind::Restart => "is restarted".to_owned(),
                 PlanKind::Reboot => "is healthy after the reboots".to_owned(),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::units::{Bytes, MemberName, Span, listed};
+use crate::units::{Bytes, MemberName, Span};
 
 /// Names the subject of a message: `m1 on 10.0.0.11`, `m1 on this machine`, `the whole cluster`.
 pub fn subject_name(member: Option<&MemberName>, host: Option<&str>) -> String {
@@ -83,10 +83,6 @@ pub fn checks(checks: &[String]) -> String {
     checks.iter().map(shortened).collect::<Vec<_>>().join(" · ")
 }
 
-pub fn names(members: &[MemberName]) -> String {
-    listed(members)
-}
-
 /// Formats transfer progress: `12 MB of 41 MB (29 %), 11 MB/s, 3 s left`. `elapsed` starts at the first byte.
 pub fn transfer(done: Bytes, total: Option<Bytes>, elapsed: Duration) -> String {
     let mut text = match total {
@@ -115,6 +111,7 @@ pub fn transfer(done: Bytes, total: Option<Bytes>, elapsed: Duration) -> String 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::units::listed;
 
     #[test]
     fn numbers_are_grouped() {

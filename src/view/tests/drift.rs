@@ -5,14 +5,16 @@ use std::time::Duration;
 use console::measure_text_width;
 use insta::assert_snapshot;
 
+use crate::drift::latest::{Counts, Last};
 use crate::drift::status::Status;
 use crate::drift::tests::{scenario, status_at};
-use crate::drift::{CertificateEnd, Drift};
+use crate::drift::trouble::Trouble;
+use crate::drift::{CertificateEnd, Drift, change};
 use crate::plan::tests::builders::*;
+use crate::units::escape::is_hidden;
 use crate::units::timestamp::time;
 use crate::units::{RaftIndex, Span, Timestamp};
 use crate::view::*;
-use crate::watch::{Counts, Last, Trouble, change};
 
 const WIDTHS: [usize; 3] = [60, 100, 200];
 

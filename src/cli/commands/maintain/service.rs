@@ -15,6 +15,7 @@ use crate::cli::fleet::sweep::{show_troubles, sweep_quietly};
 use crate::cli::screen::Screen;
 use crate::cli::service::log_style;
 use crate::drift::sweep::LastSweep;
+use crate::drift::trouble::Trouble;
 use crate::erased::CollectMap as _;
 use crate::session::CommandRule;
 use crate::session::fleet::Fleet;
@@ -22,7 +23,7 @@ use crate::session::maintain::visit::Visit;
 use crate::units::{ClusterName, Hinted, Timestamp};
 use crate::view::fleet::{ClusterOutcome, FleetCommand, Row, fleet_json};
 use crate::view::upkeep::maintenance_line;
-use crate::watch::{self, MaintenanceBoard, Trouble};
+use crate::watch::{self, MaintenanceBoard};
 
 /// The stack of a main thread, which evaluating a spec may need.
 const STACK_BYTES: usize = 8 * 1024 * 1024;

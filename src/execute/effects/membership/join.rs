@@ -188,7 +188,7 @@ impl Task<'_, '_> {
                 let original = *first.get_or_insert(current);
                 current != original
             }
-            MemberNow::Stopped { .. } => true,
+            MemberNow::Stopped => true,
         })
     }
 

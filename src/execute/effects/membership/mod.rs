@@ -229,7 +229,7 @@ impl<'w> Task<'_, 'w> {
         let _away = member.disconnect().await;
         observer.forget(self.name);
         match member.runtime.stop(timeout, Room::Whatever).await? {
-            StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped { .. } => Ok(()),
+            StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped => Ok(()),
             StopOutcome::StillAlive { pid, waited, suspended } => {
                 Err(ExecuteError::WouldNotStop { member: self.name.clone(), pid, waited, suspended })
             }

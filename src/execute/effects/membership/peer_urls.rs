@@ -110,7 +110,7 @@ async fn check(
     for from in peers.iter().filter(|peer| *peer != name) {
         for url in urls.iter().filter(|url| !is_hidden(url)) {
             while let Err(problem) = world.observer.connect_as_peer(from, url).await {
-                let has_exited = matches!(member.runtime.is_running(Digest::Skip).await, Ok(MemberNow::Stopped { .. }));
+                let has_exited = matches!(member.runtime.is_running(Digest::Skip).await, Ok(MemberNow::Stopped));
                 if has_exited || !wait.pause().await {
                     return Err(ExecuteError::PeerUnreachable {
                         member: name.clone(),

@@ -21,8 +21,7 @@ mod strip;
 mod tests;
 
 pub use quiet::{Away, Quiet};
-pub(crate) use record::RequestOutcome;
-pub use record::{Cause, Record, Stalled};
+pub(crate) use record::{Cause, Record, RequestOutcome, Stalled};
 pub(in crate::execute) use strip::LIVE_CELL;
 pub use strip::Mark;
 

@@ -34,7 +34,6 @@ pub enum RequestOutcome {
 pub struct Stalled {
     /// The current step when the stall was detected.
     pub step: Option<StepId>,
-    pub began: Duration,
 }
 
 #[derive(Debug, Default, Clone)]
@@ -254,7 +253,7 @@ impl Record {
         if let (Some(max_stall), Some(last), None) = (self.max_stall, self.silence.last, self.stalled)
             && self.silence.measured_until.saturating_sub(last) > max_stall
         {
-            self.stalled = Some(Stalled { step: self.step, began: last });
+            self.stalled = Some(Stalled { step: self.step });
         }
     }
 

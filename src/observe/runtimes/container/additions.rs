@@ -13,22 +13,18 @@ const BITNAMI_DEFAULTS: [(&str, &str); 3] = [
     ("ETCD_ADVERTISE_CLIENT_URLS", "http://127.0.0.1:2379"),
 ];
 
-fn value<'s>(sources: &'s Sources, name: &str) -> Option<&'s str> {
-    sources.environment.iter().find(|(own, _)| own == name).map(|(_, value)| value.as_str())
-}
-
 /// Returns what etcd will get at the next start, on the assumption that the image adds what it added to the running one.
 pub(super) fn next_start(launch: &Launch, running: Option<(&Process, &Inspected)>) -> Option<Sources> {
     let mut next = launch.next.clone()?;
     let Some((process, container)) = running.filter(|(_, container)| container.once().is_empty()) else {
         let defaults = if start_script(launch).is_some() { BITNAMI_DEFAULTS.as_slice() } else { &[] };
         let defaults = defaults.iter().copied();
-        let unset: Vec<_> = defaults.filter(|(name, _)| value(&next, name).is_none()).collect();
+        let unset: Vec<_> = defaults.filter(|(name, _)| next.variable(name).is_none()).collect();
         next.environment.extend(unset.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())));
         return Some(next);
     };
     for (name, running) in process.environment.iter().flatten() {
-        if container.given(name).as_deref() == value(&next, name) {
+        if container.given(name).as_deref() == next.variable(name) {
             next.environment.retain(|(own, _)| own != name);
             next.environment.push((name.clone(), running.clone()));
         }
@@ -47,8 +43,9 @@ pub(super) fn start_script(launch: &Launch) -> Option<StartScript> {
         return None;
     }
     let Some(next) = &launch.next else { return Some(StartScript { has_peers: true, recovers: false }) };
-    let members = ["ETCD_INITIAL_CLUSTER", "ETCD_CFG_INITIAL_CLUSTER"].into_iter().filter_map(|name| value(next, name));
+    let members =
+        ["ETCD_INITIAL_CLUSTER", "ETCD_CFG_INITIAL_CLUSTER"].into_iter().filter_map(|name| next.variable(name));
     let has_peers = members.into_iter().any(|list| list.trim_matches([',', ';']).contains([',', ';']));
     let is_yes = |value: &str| ["yes", "true", "1"].contains(&value.to_ascii_lowercase().as_str());
-    Some(StartScript { has_peers, recovers: has_peers && value(next, "ETCD_DISASTER_RECOVERY").is_some_and(is_yes) })
+    Some(StartScript { has_peers, recovers: has_peers && next.variable("ETCD_DISASTER_RECOVERY").is_some_and(is_yes) })
 }

@@ -32,11 +32,8 @@ impl RuntimeObserver for model::Process {
     }
 
     fn record_service(&self, answer: &ProbeOutput, setup: &Setup, host: &mut HostFacts) {
-        host.managed = answer.managed.as_ref().map(|managed| ManagedProcess {
-            dir: managed.home.clone(),
-            pid: setup.pid,
-            args: Sources { args: managed.args.clone().unwrap_or_default(), environment: Vec::new() }.redacted_args(),
-        });
+        host.managed =
+            answer.managed.as_ref().map(|managed| ManagedProcess { dir: managed.home.clone(), pid: setup.pid });
     }
 }
 

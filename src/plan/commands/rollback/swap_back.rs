@@ -19,7 +19,7 @@ use crate::plan::model::{
 use crate::plan::preconditions::checks::{health, hosts, quorum};
 use crate::plan::preconditions::preparation::settings;
 use crate::plan::rules::PlanRule;
-use crate::plan::steps::summary::{clients, rung};
+use crate::plan::steps::summary::clients;
 use crate::plan::steps::upgrade::{self, StepInputs, cluster_gates, health_gates_by_name, member_gates};
 use crate::plan::steps::{bring_up, rolling, settle};
 use crate::spec::model::{OnFailure, Toggle};
@@ -90,7 +90,7 @@ pub fn plan(
     }
     let steps = steps(&ingredients, changes, to);
     quorum::warn_downtime(cluster, survey, &steps, &mut findings);
-    let mut clients = rung::client_notes(&from.input, &versions.newest, &steps);
+    let mut clients = clients::notes(&from.input, &versions.newest, &steps);
     if !readded.is_empty() {
         clients.push(readd::FOR_CLIENTS.to_owned());
     }

@@ -7,7 +7,6 @@ use crate::facts::inventory::V2Entries;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::{Hazard, HazardCure, HazardKind, Knowledge};
 use crate::plan::base::estimate::NO_OPS_PER_SECOND;
-pub use crate::plan::base::estimate::raft_snapshots as estimate;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::transition::Transition;
 use crate::plan::model::{RaftSnapshots, V2KeysInSnapshot};

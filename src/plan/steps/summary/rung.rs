@@ -11,7 +11,7 @@ use crate::plan::preconditions::checks::{hosts, requirements};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::summary::clients;
 use crate::spec::model::{HoldPoint, Toggle};
-use crate::units::{MemberName, Version, quorate};
+use crate::units::{MemberName, quorate};
 
 /// Builds the rung for these steps, with its point of no return, client notes and advisories.
 pub fn build(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, steps: Vec<Step>) -> Rung {
@@ -77,7 +77,7 @@ pub fn build(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, steps: V
         goes_on: hold.and_then(|_| hold::skip_reason(input.held, survey, path, &steps)),
     })
     };
-    let mut clients = client_notes(input, &path.from, &steps);
+    let mut clients = clients::notes(input, &path.from, &steps);
     if path.is_downgrade() {
         clients.push(format!("features added in {from} are unavailable as soon as the downgrade is enabled"));
     }
@@ -125,9 +125,4 @@ fn after_completion(paths: &[RollbackMethod], rollback_points: Toggle, without_p
         })
         .collect();
     format!("only {}{missing_points}", paths.join("; or "))
-}
-
-/// Describes the effect on clients of stopping members that run `from` one at a time.
-pub fn client_notes(input: &Input<'_>, from: &Version, steps: &[Step]) -> Vec<String> {
-    clients::notes(input, from, steps)
 }

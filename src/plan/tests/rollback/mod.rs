@@ -70,13 +70,7 @@ impl RollbackCase {
     pub(super) fn after_run(mut self, from: &str, to: &str) -> Self {
         let binaries =
             self.situation.inventory.members.iter().map(|view| (view.name.clone(), etcd_digest(from))).collect();
-        self.last = Some(LastRun {
-            run: "20260102T030000Z-aaaaaaaa".to_owned(),
-            from: version(from),
-            to: version(to),
-            binaries,
-            backup: Some(taken()),
-        });
+        self.last = Some(LastRun { from: version(from), to: version(to), binaries, backup: Some(taken()) });
         self
     }
 

@@ -63,7 +63,7 @@ impl<'a, H: Host> Receiver<'a, H> {
                     recorder.wait_for_store().await;
                     self.record(transactions).await?;
                 }
-                Watched::Ended(WatchEnd::Compacted(_)) => return Err(Lost::Timeline(Break::Compacted)),
+                Watched::Ended(WatchEnd::Compacted) => return Err(Lost::Timeline(Break::Compacted)),
                 Watched::Ended(WatchEnd::TooLarge | WatchEnd::FarBehind) => {
                     return Err(Lost::Timeline(Break::TooLarge));
                 }
@@ -93,7 +93,7 @@ impl<'a, H: Host> Receiver<'a, H> {
                 Err(_) => {}
                 Ok(watched) => match watched? {
                     Watched::Revisions(transactions) => self.record(transactions).await?,
-                    Watched::Ended(WatchEnd::Compacted(_)) => return Err(Lost::Timeline(Break::Compacted)),
+                    Watched::Ended(WatchEnd::Compacted) => return Err(Lost::Timeline(Break::Compacted)),
                     // A response has up to 1,000 revisions, and a snapshot gives them one at a time.
                     Watched::Ended(WatchEnd::TooLarge) => return Err(use_snapshot()),
                     Watched::Ended(WatchEnd::FarBehind) => return Err(Lost::Behind),

@@ -110,7 +110,7 @@ async fn hash_if_cheap(
     if status.cluster_id != cluster_id || status.is_learner || status.db_size >= MAX_CHEAP_HASH {
         return Ok(None);
     }
-    if status.leader == Some(status.member_id) && client.member_list().await?.members.len() > 1 {
+    if status.leader == Some(status.member_id) && client.member_list().await?.len() > 1 {
         return Ok(None);
     }
     // After this read, the member has applied the revision.

@@ -26,6 +26,7 @@ use crate::runtime::member_args;
 use crate::sandbox::Access;
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
+use crate::session::commands::rollback::RollbackExtras;
 use crate::session::commands::rollback::RollbackPlanned;
 use crate::session::commands::sources::RestoreOrigin;
 use crate::session::planning::plan::Planned;
@@ -246,7 +247,10 @@ impl Worker {
         let result = async {
             for by in [RollbackMethod::Swap, RollbackMethod::Points] {
                 let session = self.open_locked(&self.job.blueprint.after)?;
-                match session.plan_rollback(&RollbackRequest { to: None, by }, &|_| {}).await? {
+                match session
+                    .plan_rollback(&RollbackRequest { to: None, by }, RollbackExtras::default(), &|_| {})
+                    .await?
+                {
                     RollbackPlanned::Plan(planned) => return execute(&session, *planned, None, phase).await,
                     RollbackPlanned::Nothing { why } => {
                         phase.skipped = Some(why);

@@ -2,8 +2,7 @@
 
 use super::{Description, Marker, member_list, names_or_count};
 use crate::plan::model::{Action, CertificateAction, CertificateChange, Plan};
-use crate::units::MemberName;
-use crate::view::terminal::words::names;
+use crate::units::{MemberName, listed};
 
 pub fn writes(action: &CertificateAction) -> bool {
     !matches!(action.change, CertificateChange::CheckTrust | CertificateChange::CheckServed)
@@ -59,7 +58,7 @@ pub fn changes(plan: &Plan) -> Vec<(&'static str, String)> {
             }
         }
     }
-    lines.into_iter().map(|((name, text), members)| (name, format!("{text} ({})", names(&members)))).collect()
+    lines.into_iter().map(|((name, text), members)| (name, format!("{text} ({})", listed(&members)))).collect()
 }
 
 /// The number of members whose certificates the action renews.

@@ -5,7 +5,7 @@ use crate::facts::settings::SettingsChange;
 use crate::plan::model::{MembershipAction, MembershipChange, MembershipOperation, PeerUrlChange, Plan, Retirement};
 use crate::units::{MemberName, listed};
 use crate::view::plans::phrases::joined;
-use crate::view::terminal::words::{count, names};
+use crate::view::terminal::words::count;
 
 /// Returns each changing member with its diff marker.
 pub fn changed_members(plan: &Plan) -> Vec<(&'static str, &MemberName)> {
@@ -51,7 +51,7 @@ pub(super) fn describe(action: &MembershipAction) -> Description {
         MembershipChange::CheckPeers { peers, .. } => Description {
             verb: "check",
             summary: format!("check the peer ports to and from {member}"),
-            headline: format!("{member}: the peer ports to and from {}", names(peers)),
+            headline: format!("{member}: the peer ports to and from {}", listed(peers)),
             ..common
         },
         MembershipChange::Trial(_) => Description {

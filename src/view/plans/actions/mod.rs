@@ -17,8 +17,7 @@ use std::collections::BTreeMap;
 
 use crate::erased::{CollectMap as _, Order as _};
 use crate::plan::model::{Action, Plan, Role, StepId, Work};
-use crate::units::MemberName;
-use crate::view::terminal::words::names;
+use crate::units::{MemberName, listed};
 
 /// The texts of one action.
 #[derive(Default)]
@@ -137,11 +136,11 @@ fn member_list<'a>(plan: &Plan, members: impl IntoIterator<Item = &'a MemberName
     let mut members: Vec<MemberName> = members.into_iter().cloned().collect();
     members.order();
     let are_all = members.len() == plan.declared.members.len();
-    if are_all && members.len() > MAX_NAMED { format!("all {} members", members.len()) } else { names(&members) }
+    if are_all && members.len() > MAX_NAMED { format!("all {} members", members.len()) } else { listed(&members) }
 }
 
 /// Lists a few members by name, and counts many.
 fn names_or_count<'a>(members: impl IntoIterator<Item = &'a MemberName>) -> String {
     let members: Vec<MemberName> = members.into_iter().cloned().collect();
-    if members.len() > MAX_NAMED { format!("{} members", members.len()) } else { names(&members) }
+    if members.len() > MAX_NAMED { format!("{} members", members.len()) } else { listed(&members) }
 }

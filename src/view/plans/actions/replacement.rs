@@ -6,10 +6,9 @@ use super::{Description, Marker, member_list, names_or_count};
 use crate::plan::model::{
     MemberReplacement, Plan, ReplaceAction, Replacement, ReplacementPhase, RestoreAction, RestoreSource,
 };
-use crate::units::MemberName;
+use crate::units::{MemberName, listed};
 use crate::view::plans::phrases::joined;
 use crate::view::plans::restore::{RUN_ID_PLACEHOLDER, expected, staging_rows};
-use crate::view::terminal::words::names;
 
 pub(super) fn stage_rollback_points(
     plan: &Plan,
@@ -60,7 +59,7 @@ pub(super) fn mark(replacement: &Replacement) -> Description {
     };
     Description {
         summary: summary.to_owned(),
-        headline: format!("{}: {work}", names(&members)),
+        headline: format!("{}: {work}", listed(&members)),
         ..Description::titled("mark", names_or_count(&members))
     }
 }
