@@ -8,9 +8,10 @@ use std::fs::{File, Metadata};
 use std::io::{self, Read as _};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::OnceLock;
 use std::time::{Duration, SystemTime};
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use super::Release;
@@ -94,17 +95,13 @@ impl Digests {
         Self { state: Mutex::new(DigestState { known, loaded_from: None, dirty: false }), key: OnceLock::new() }
     }
 
-    fn state(&self) -> MutexGuard<'_, DigestState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn key(&self) -> Option<&SealKey> {
         self.key.get_or_init(SealKey::of_account).as_ref()
     }
 
     /// Loads the digests that earlier commands saved in this cache. Any that cannot be read are computed again.
     pub(super) fn load(&self, cache: &Path) {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         if state.loaded_from.as_deref() == Some(cache) {
             return;
         }
@@ -135,7 +132,7 @@ impl Digests {
     }
 
     fn write(&self, cache: &Path) -> io::Result<()> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         if !state.dirty {
             return Ok(());
         }
@@ -149,31 +146,32 @@ impl Digests {
 
     /// Records that the programs of `release` were just taken from `origin`.
     pub(super) fn remember_programs(&self, origin: Origin, release: &Release) {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         replace(&mut state.known.programs, origin, program_digests(release));
         state.dirty = true;
     }
 
     /// Returns whether `release` has exactly the programs that this account once took from `origin`.
     pub(super) fn came_from(&self, origin: Origin, release: &Release) -> bool {
-        self.state().known.programs.contains(&(origin, program_digests(release)))
+        self.state.lock().known.programs.contains(&(origin, program_digests(release)))
     }
 
     pub(super) fn remember_listing(&self, entry: SumsEntry, listed: Listed) {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         replace(&mut state.known.listings, entry, listed);
         state.dirty = true;
     }
 
     pub(super) fn listing(&self, entry: &SumsEntry) -> Option<Listed> {
-        self.state().known.listings.iter().find(|(known, _)| known == entry).map(|(_, listed)| *listed)
+        self.state.lock().known.listings.iter().find(|(known, _)| known == entry).map(|(_, listed)| *listed)
     }
 
     /// Returns a file's digest, without reading the file again if it is unchanged.
     pub(super) fn digest(&self, path: &Path) -> io::Result<Sha256> {
         let mut file = File::open(path)?;
         let fingerprint = fingerprint_of(&file.metadata()?);
-        if let Some((_, digest)) = self.state().known.files.get(path).filter(|(before, _)| *before == fingerprint) {
+        if let Some((_, digest)) = self.state.lock().known.files.get(path).filter(|(before, _)| *before == fingerprint)
+        {
             return Ok(*digest);
         }
         let digest = read_digest(&mut file)?;
@@ -181,7 +179,7 @@ impl Digests {
         // Cache the digest only if the file did not change while it was read, and any later write would change its
         // timestamps.
         if fingerprint_of(&after) == fingerprint && is_older_than_a_tick(&after) {
-            let mut state = self.state();
+            let mut state = self.state.lock();
             if state.known.files.len() >= MAX_ENTRIES {
                 state.known.files.clear();
             }
@@ -256,7 +254,7 @@ mod tests {
         first.digest(&path).unwrap();
         // Only a digest that was not computed again can be this one.
         let substitute = Sha256([7; 32]);
-        first.state().known.files.get_mut(&path).unwrap().1 = substitute;
+        first.state.lock().known.files.get_mut(&path).unwrap().1 = substitute;
         first.save(cache.path());
         let second = loaded(cache.path(), 1);
         assert_eq!(second.digest(&path).unwrap(), substitute);
@@ -292,6 +290,6 @@ mod tests {
         let digests = Digests::new();
         let meta = std::fs::metadata(&path).unwrap();
         digests.digest(&path).unwrap();
-        assert!(is_older_than_a_tick(&meta) || digests.state().known.files.is_empty());
+        assert!(is_older_than_a_tick(&meta) || digests.state.lock().known.files.is_empty());
     }
 }

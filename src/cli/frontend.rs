@@ -16,7 +16,7 @@ use crate::plan::rules::PlanRule;
 use crate::session::frontend::{ApplyProgress, Approval, Approver, Completed, Frontend};
 use crate::session::{Events, Planned, Ran, Session, SessionError};
 use crate::units::{MemberName, Span};
-use crate::view::{CompletedRungs, stage_text};
+use crate::view::stage_text;
 
 /// Runs a command that locks the cluster, plans once, asks for approval and executes the plan. The plan is shown before
 /// a terminal is required, so that it can be previewed without one.
@@ -132,7 +132,7 @@ impl Frontend for TerminalFrontend<'_> {
     async fn show_run(
         &self,
         plan: &Plan,
-        Completed { rungs, took }: Completed,
+        completed: Completed,
         run: impl AsyncFnOnce(Events<'_>) -> Result<Ran, SessionError>,
     ) -> Result<Ran, Failure> {
         self.has_run.set(true);
@@ -140,7 +140,7 @@ impl Frontend for TerminalFrontend<'_> {
         let last = again.words.pop();
         again.words.extend(self.resume_options.iter().cloned().chain(last));
         let reporter = self.context.screen.reporter(Some((plan, again.clone())));
-        reporter.set_completed_rungs(CompletedRungs { rungs, took });
+        reporter.set_completed_rungs(completed);
         let show = |event| reporter.event(&event);
         let ran = run(&self.signals()?.for_run(self.session, (plan, &again), &show)).await;
         // Close before an error is printed too, so that the progress display does not overwrite it.

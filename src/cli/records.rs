@@ -93,20 +93,6 @@ fn with_current_spelling(word: String) -> String {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_stored_command_is_suggested_with_the_current_options() {
-        let dir = tempfile::tempdir().unwrap();
-        let state = State::at(dir.path());
-        let run = state.begin_run(&crate::view::testing::fixtures::paused_upgrade()).unwrap().id;
-        state.keep_command(&run, br#"{"words":["quorate","restore","-identity=key.txt","b1"],"untold":[]}"#).unwrap();
-        assert_eq!(recorded_command(&state, &run).unwrap().command(), "quorate restore -age-key=key.txt b1");
-    }
-}
-
 /// Records unexpected log lines for `runs show` and the report. Both also work without them.
 pub(super) fn record_logs(state: &State, run: &str, logs: &[UnexpectedLines]) {
     // Names, strings and numbers always serialize.
@@ -153,4 +139,18 @@ pub(super) fn html(state: &State, recorded: Recorded, again: Option<Again>) -> R
         rungs_before: &before,
     };
     report_html(&input).map_err(Problem::observed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stored_command_is_suggested_with_the_current_options() {
+        let dir = tempfile::tempdir().unwrap();
+        let state = State::at(dir.path());
+        let run = state.begin_run(&crate::view::testing::fixtures::paused_upgrade()).unwrap().id;
+        state.keep_command(&run, br#"{"words":["quorate","restore","-identity=key.txt","b1"],"untold":[]}"#).unwrap();
+        assert_eq!(recorded_command(&state, &run).unwrap().command(), "quorate restore -age-key=key.txt b1");
+    }
 }

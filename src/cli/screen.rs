@@ -1,7 +1,9 @@
 //! Where a command prints, and in which format.
 
 use std::ffi::OsString;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use super::args::Parsed;
 use crate::plan::model::Plan;
@@ -110,7 +112,7 @@ impl Screen {
 
     /// Returns a result as a line of JSON, with the warnings that text output has on standard error.
     pub(super) fn json(&self, result: serde_json::Value) -> String {
-        let warnings = self.warnings.lock().unwrap_or_else(PoisonError::into_inner);
+        let warnings = self.warnings.lock();
         json_line(&with_spec_warnings(result, warnings.iter().map(|report| -> &dyn miette::Diagnostic { &**report })))
     }
 

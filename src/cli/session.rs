@@ -1,7 +1,6 @@
 //! Calls the `session` module on behalf of the commands, and converts its errors for display.
 
 use std::path::Path;
-use std::sync::PoisonError;
 
 use super::context::Context;
 pub use super::failure::failure_of;
@@ -114,7 +113,7 @@ pub(super) fn await_active_run(context: &Context, session: &Session) -> Result<(
 
 /// Prints the warnings of a valid spec to standard error, apart from the result. JSON has them in the result.
 pub(super) fn warn(context: &Context, warnings: &[Diagnostic]) {
-    context.screen.warnings.lock().unwrap_or_else(PoisonError::into_inner).clear();
+    context.screen.warnings.lock().clear();
     warn_also(context, warnings.to_vec());
 }
 
@@ -129,7 +128,7 @@ fn warn_also(context: &Context, warnings: Vec<Diagnostic>) {
     if !warnings.is_empty() {
         context.screen.warn(|style| diagnostics_text(diagnostics(&warnings), style));
     }
-    context.screen.warnings.lock().unwrap_or_else(PoisonError::into_inner).extend(warnings);
+    context.screen.warnings.lock().extend(warnings);
 }
 
 /// Awaits a task that observes the cluster. Shows its events, and what it is waiting for if it is slow.

@@ -1,10 +1,11 @@
 //! Stops runs at a safe point on a signal.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 
@@ -81,14 +82,14 @@ impl Signals {
         (plan, again): (&Plan, &'a Again),
         events: Events<'a>,
     ) -> impl Fn(Event) + Send + Sync + 'a {
-        self.exit_summary().insert(session.cluster.name.clone(), AbortReport::new(plan, again.clone()));
+        self.exit_summary.lock().insert(session.cluster.name.clone(), AbortReport::new(plan, again.clone()));
         move |event| {
             if let Event::Journal(line) = &event
                 && let Entry::RunStarted { run, .. } = &line.entry
             {
                 records::record_command(session.state(), run, again);
             }
-            if let Some(summary) = self.exit_summary().get_mut(&session.cluster.name) {
+            if let Some(summary) = self.exit_summary.lock().get_mut(&session.cluster.name) {
                 summary.add(&event);
             }
             events(event);
@@ -97,11 +98,7 @@ impl Signals {
 
     /// Like [`Self::end_run`], while other clusters may still have runs.
     pub(super) fn end_run_of(&self, cluster: &ClusterName) {
-        self.exit_summary().remove(cluster);
-    }
-
-    fn exit_summary(&self) -> std::sync::MutexGuard<'_, ActiveRuns> {
-        self.exit_summary.lock().unwrap_or_else(PoisonError::into_inner)
+        self.exit_summary.lock().remove(cluster);
     }
 }
 
@@ -133,7 +130,7 @@ fn stop_on_signals(exit_summary: &Arc<Mutex<ActiveRuns>>) -> Result<StopSignal, 
                 let second = sender.borrow().is_some();
                 if second && name != "SIGHUP" {
                     // Hold the lock until exit, so that the run cannot print anything after this summary.
-                    let exit_summary = exit_summary.lock().unwrap_or_else(PoisonError::into_inner);
+                    let exit_summary = exit_summary.lock();
                     for (cluster, run) in exit_summary.iter() {
                         let terminal = Terminal::of_stderr(None);
                         let heading = (exit_summary.len() > 1).then(|| cluster_heading(cluster, terminal.style));

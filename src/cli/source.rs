@@ -1,5 +1,7 @@
 //! The arguments that choose a backup, or a moment of the change log, and say how far to trust it.
 
+use std::path::PathBuf;
+
 use clap::Args;
 
 use crate::backup::log::Target;
@@ -35,12 +37,19 @@ impl SourceOptions {
 
 #[derive(Debug, Args)]
 pub(super) struct TrustOptions {
+    /// A file with a private age key that decrypts backups and the change log. Can be repeated.
+    #[arg(long, value_name = "FILE")]
+    age_key: Vec<PathBuf>,
     /// Accept backups, records and change logs that no key in signed_by has signed, such as older ones.
     #[arg(long)]
     pub allow_unsigned: bool,
 }
 
 impl TrustOptions {
+    pub(super) fn key_files(&self) -> Vec<PathBuf> {
+        self.age_key.iter().map(|path| super::specs::expand_home(path)).collect()
+    }
+
     /// Returns the option for a command that is suggested or repeated.
     pub(super) fn option(&self) -> Option<String> {
         self.allow_unsigned.then(|| "-allow-unsigned".to_owned())

@@ -6,6 +6,7 @@ use std::hash::BuildHasher as _;
 use serde::Serialize;
 
 use crate::units::Bytes;
+use crate::units::host_text::key_name;
 
 /// How many of the largest, and of the busiest keys are kept.
 const TOP: usize = 10;
@@ -143,14 +144,14 @@ impl Counter {
         let mut prefixes = Vec::new();
         for (first, group) in self.groups {
             let parts = if group.is_merged { [(first, group.all)].into() } else { group.subgroups };
-            prefixes.extend(parts.into_iter().map(|(prefix, usage)| Usage { name: name(&prefix), ..usage }));
+            prefixes.extend(parts.into_iter().map(|(prefix, usage)| Usage { name: key_name(&prefix), ..usage }));
         }
         prefixes.sort_by_key(|usage| std::cmp::Reverse(usage.size()));
         let usage = |(_, id, key): (u64, u64, Vec<u8>)| {
             let KeyCount { live, revisions, history } = self.keys.get(&id).copied().unwrap_or_default();
             let keys = u64::from(live > 0);
             let revisions = revisions.into();
-            Usage { name: name(&key), keys, revisions, live: Bytes(live.into()), history: Bytes(history) }
+            Usage { name: key_name(&key), keys, revisions, live: Bytes(live.into()), history: Bytes(history) }
         };
         let [largest, busiest, most_history] = self.rankings.map(|it| it.0.into_iter().map(usage).collect::<Vec<_>>());
         let most_history = most_history.into_iter().next();
@@ -178,11 +179,6 @@ fn prefixes(key: &[u8]) -> (&[u8], &[u8]) {
     let has_group = first == KUBERNETES && (second.contains(&b'.') || second.ends_with(b"/services/"));
     let end = if has_group { ends.next().unwrap_or(second) } else { second };
     (first, end)
-}
-
-fn name(key: &[u8]) -> String {
-    let text = std::str::from_utf8(key).map_or_else(|_| key.escape_ascii().to_string(), str::to_owned);
-    text.char_indices().nth(MAX_NAME).map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end]))
 }
 
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! Opens a byte stream to an endpoint, with TLS if the endpoint uses it.
 
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::task::{Context, Poll, ready};
 
 use futures_util::FutureExt as _;
+use parking_lot::Mutex;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::task::JoinSet;
 use tokio_rustls::TlsConnector;
@@ -158,13 +159,9 @@ pub(super) struct Tasks(Arc<Mutex<JoinSet<()>>>);
 
 impl Tasks {
     pub(super) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        let mut tasks = self.lock();
+        let mut tasks = self.0.lock();
         while tasks.try_join_next().is_some() {}
         tasks.spawn(task.boxed());
-    }
-
-    fn lock(&self) -> std::sync::MutexGuard<'_, JoinSet<()>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -188,14 +185,14 @@ pub(super) struct Lifetime(pub(super) Tasks);
 impl Lifetime {
     /// Ends the tasks, and returns once the stream is closed.
     pub(super) async fn end(self) {
-        let mut tasks = std::mem::take(&mut *self.0.lock());
+        let mut tasks = std::mem::take(&mut *self.0.0.lock());
         tasks.shutdown().await;
     }
 }
 
 impl Drop for Lifetime {
     fn drop(&mut self) {
-        self.0.lock().abort_all();
+        self.0.0.lock().abort_all();
     }
 }
 

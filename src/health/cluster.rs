@@ -185,7 +185,7 @@ pub(crate) fn no_alarm(survey: &Survey<'_>) -> Judged {
 fn alarm_hint(survey: &Survey<'_>, alarm: &Alarm) -> Fix {
     match alarm.kind.as_str() {
         _ if is_stale(survey, alarm) => fix!("that member no longer exists, so run `etcdctl alarm disarm`"),
-        Alarm::NO_SPACE => Fix::from(NO_SPACE_HINT()),
+        Alarm::NO_SPACE => NO_SPACE_HINT(),
         Alarm::CORRUPT => fix!(
             "replace it with ",
             quorate!("apply", format!("-replace={}", survey.listed_name(alarm.member).unwrap_or("NAME"))),

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
 use super::pace::CHUNK_SIZE;
@@ -54,7 +55,7 @@ impl Encoding {
         if size > MAX_SHARED_SIZE {
             return Self::Gzip;
         }
-        let mut files = IN_TRANSFER.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut files = IN_TRANSFER.lock();
         files.retain(|(_, chunks)| chunks.strong_count() > 0);
         if let Some(chunks) =
             files.iter().filter(|(other, _)| *other == digest).find_map(|(_, chunks)| chunks.upgrade())
@@ -89,7 +90,7 @@ impl Encoding {
 
 impl SharedChunks {
     fn at(&self, offset: u64, length: usize) -> SharedChunk {
-        Arc::clone(self.0.lock().unwrap_or_else(PoisonError::into_inner).entry((offset, length)).or_default())
+        Arc::clone(self.0.lock().entry((offset, length)).or_default())
     }
 }
 

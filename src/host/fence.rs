@@ -3,7 +3,7 @@
 //! While a restart timer is armed, every command registers in the timer's directory, and then checks that the timer is still armed.
 //! The timer does the reverse: it expires, and then waits for the registered commands. So one of the two always sees the other.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use parking_lot::Mutex;
 
 use super::link::Link;
 use super::{Host, HostError, Output};
@@ -45,20 +45,20 @@ impl Host {
         if self.is_pod() {
             return Some(TimerPlace { dir: Helper::TIMER_DIR.to_owned(), contact: Helper::CONTACT_FILE.to_owned() });
         }
-        let dir = self.fence_state().lock_timer_dir.clone()?;
+        let dir = self.0.fence.lock().lock_timer_dir.clone()?;
         Some(TimerPlace { contact: format!("{dir}/contact"), dir })
     }
 
     pub(super) fn set_timer_dir(&self, dir: String) {
-        self.fence_state().lock_timer_dir = Some(dir);
+        self.0.fence.lock().lock_timer_dir = Some(dir);
     }
 
     pub(crate) fn fence(&self) -> Option<Fence> {
-        self.fence_state().fence.clone()
+        self.0.fence.lock().fence.clone()
     }
 
     pub(crate) fn set_fence(&self, fence: Option<Fence>) {
-        let mut state = self.fence_state();
+        let mut state = self.0.fence.lock();
         state.fence = fence;
         state.has_refused = false;
     }
@@ -73,7 +73,7 @@ impl Host {
 
     /// Returns whether a command was refused, because the timer is no longer armed.
     pub(crate) fn is_fenced_off(&self) -> bool {
-        self.fence_state().has_refused
+        self.0.fence.lock().has_refused
     }
 
     /// Turns the output of a command that the fence has refused into an error.
@@ -81,16 +81,12 @@ impl Host {
         if output.status != Some(REFUSED) || output.stderr.trim_ascii() != fence.token.as_bytes() {
             return Ok(output);
         }
-        let mut state = self.fence_state();
+        let mut state = self.0.fence.lock();
         state.has_refused |= state.fence.as_ref() == Some(fence);
         Err(HostError::Start {
             host: self.label().to_owned(),
             command: command.to_owned(),
             reason: "the member's restart timer is no longer armed, so the member may be running".to_owned(),
         })
-    }
-
-    fn fence_state(&self) -> MutexGuard<'_, FenceState> {
-        self.0.fence.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

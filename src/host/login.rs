@@ -5,9 +5,10 @@ use std::ffi::OsString;
 use std::num::NonZeroU32;
 use std::path::Path;
 use std::process::Stdio;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
 use super::connect_errors::{ConnectFailure, Obstacle, UNNAMED_PEER, explain, is_host_key_error};
@@ -39,7 +40,7 @@ const RETRY_PAUSES: [u64; 5] = [250, 500, 750, 1000, 1500];
 static PERMITS: Mutex<BTreeMap<String, Arc<Semaphore>>> = Mutex::new(BTreeMap::new());
 
 fn permits_of(first_hop: String) -> Arc<Semaphore> {
-    let mut permits = PERMITS.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut permits = PERMITS.lock();
     Arc::clone(permits.entry(first_hop).or_insert_with(|| Arc::new(Semaphore::new(MAX_LOGINS))))
 }
 

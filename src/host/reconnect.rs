@@ -2,9 +2,10 @@
 //! all.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::RwLock;
 use tokio::sync::Mutex;
 
 use super::connect_errors::ConnectFailure;
@@ -45,7 +46,7 @@ impl Reconnecting {
     }
 
     pub(super) fn current(&self) -> Arc<SshLink> {
-        Arc::clone(&self.link.read().unwrap_or_else(PoisonError::into_inner))
+        Arc::clone(&self.link.read())
     }
 
     /// Replaces the `lost` connection, unless another caller already has. The error is that of the last attempt, and
@@ -61,7 +62,7 @@ impl Reconnecting {
         loop {
             match SshLink::connect(&self.ssh, &self.socket_dir).await {
                 Ok(link) => {
-                    *self.link.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(link);
+                    *self.link.write() = Arc::new(link);
                     return Ok(());
                 }
                 Err(mut failure) if started.elapsed() + pause >= limit.duration() => {

@@ -1,7 +1,9 @@
 //! A persistent session for scripts. It is already logged in, and already root if required, and runs one script after
 //! another. Logging in takes longer than most scripts, and while a member is down, clients wait for both.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use super::command::Privilege;
 use super::framing::Marker;
@@ -80,7 +82,7 @@ impl Loan {
 
 impl Drop for Loan {
     fn drop(&mut self) {
-        let mut spare_state = self.link.spare_state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut spare_state = self.link.spare_state.lock();
         if matches!(*spare_state, SpareState::InUse) {
             *spare_state = self.spare.take().map_or(SpareState::None, SpareState::Ready);
         }
@@ -158,7 +160,7 @@ impl SshLink {
     }
 
     fn lend_ready(&self) -> Option<Spare> {
-        let mut spare_state = self.spare_state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut spare_state = self.spare_state.lock();
         match std::mem::replace(&mut *spare_state, SpareState::InUse) {
             SpareState::Ready(spare) => Some(spare),
             other => {
@@ -171,7 +173,7 @@ impl SshLink {
     /// Returns whether the caller should open the session.
     fn begin_opening(&self) -> bool {
         let few = self.few_sessions();
-        let mut spare_state = self.spare_state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut spare_state = self.spare_state.lock();
         let begin = matches!(*spare_state, SpareState::None) && !few;
         if begin {
             *spare_state = SpareState::Opening;
@@ -182,7 +184,7 @@ impl SshLink {
     /// Stores the opened session, and returns whether it is kept. It is dropped if the host refused a session in the
     /// meantime.
     fn opened(&self, next: SpareState) -> bool {
-        let mut spare_state = self.spare_state.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut spare_state = self.spare_state.lock();
         let is_kept = matches!(*spare_state, SpareState::Opening);
         if is_kept {
             *spare_state = next;
@@ -192,7 +194,7 @@ impl SshLink {
 
     /// Gives up the persistent session after the host refused a session, because commands that need one take priority.
     pub(super) fn drop_spare(&self) {
-        *self.spare_state.lock().unwrap_or_else(PoisonError::into_inner) = SpareState::Refused;
+        *self.spare_state.lock() = SpareState::Refused;
     }
 
     fn few_sessions(&self) -> bool {
@@ -288,7 +290,7 @@ mod tests {
         let Link::Ssh(ssh) = host.link() else { panic!("a local host has no sessions") };
         let until = Instant::now() + Duration::from_secs(20);
         while Instant::now() < until {
-            if let SpareState::Ready(spare) = &*ssh.current().spare_state.lock().unwrap() {
+            if let SpareState::Ready(spare) = &*ssh.current().spare_state.lock() {
                 return spare.marker.text().to_owned();
             }
             tokio::time::sleep(Duration::from_millis(5)).await;

@@ -4,9 +4,10 @@
 //! prints, and the command gets its input only once it has started.
 
 use std::collections::BTreeSet;
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::OnceLock;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::framing::{Marker, NOISE_LIMIT, SUDO};
@@ -32,10 +33,6 @@ pub(super) static FIRST_ATTEMPT: tokio::sync::Mutex<()> = tokio::sync::Mutex::co
 struct Verdicts {
     accepted: BTreeSet<SudoLogin>,
     rejected: BTreeSet<SudoLogin>,
-}
-
-fn verdicts() -> MutexGuard<'static, Verdicts> {
-    VERDICTS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Sets the password for the connections that use sudo and declare none.
@@ -101,12 +98,12 @@ impl SudoLogin {
 
     /// Returns the host that has rejected this password. The others probably share its account, even if they have accepted it before.
     pub fn rejected_by(&self) -> Option<String> {
-        let verdicts = verdicts();
+        let verdicts = VERDICTS.lock();
         verdicts.rejected.iter().find(|other| other.password == self.password).map(|other| other.host.clone())
     }
 
     pub fn is_accepted(&self) -> bool {
-        verdicts().accepted.contains(self)
+        VERDICTS.lock().accepted.contains(self)
     }
 }
 
@@ -127,7 +124,7 @@ impl Dialog<'_> {
         }
         let is_rejected = match reply {
             Reply::Started => {
-                verdicts().accepted.insert(self.login.clone());
+                VERDICTS.lock().accepted.insert(self.login.clone());
                 false
             }
             Reply::Prompt => true,
@@ -135,7 +132,7 @@ impl Dialog<'_> {
             Reply::Ended => String::from_utf8_lossy(&unread).contains("incorrect"),
         };
         if is_rejected {
-            let mut verdicts = verdicts();
+            let mut verdicts = VERDICTS.lock();
             verdicts.accepted.retain(|other| other.password != self.login.password);
             verdicts.rejected.insert(self.login.clone());
             return Err(rejection(&self.login.host));

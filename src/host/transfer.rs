@@ -1,9 +1,9 @@
 //! Uploads files to a host. A partial file never has the final name, and a failed upload leaves nothing behind.
 
 use std::path::Path;
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWrite};
 
 use super::command::{DEADLINE, Output, Privilege, Script};
@@ -141,9 +141,8 @@ impl Host {
         // A chunk begins once the one before is acknowledged.
         let beginnings = Mutex::new(Vec::new());
         let progress = |sent: Bytes| {
-            if let Ok(mut beginnings) = beginnings.lock()
-                && sent.0 > beginnings.len() as u64 * CHUNK_SIZE.0
-            {
+            let mut beginnings = beginnings.lock();
+            if sent.0 > beginnings.len() as u64 * CHUNK_SIZE.0 {
                 beginnings.push(Instant::now());
             }
         };
@@ -153,7 +152,7 @@ impl Host {
         let args = ["-c", MEASURE, "sh", &MEASURED_CHUNKS.to_string(), &CHUNK_SIZE.0.to_string()];
         let measured =
             self.transfer_step("measure the link for", &args, input, &mut acks, remote, deadline(size)).await?;
-        let beginnings = beginnings.into_inner().unwrap_or_default();
+        let beginnings = beginnings.into_inner();
         Ok(measured.success() && compression::is_slow(beginnings.windows(2).map(|pair| pair[1] - pair[0])))
     }
 

@@ -4,7 +4,7 @@ use serde::Deserialize;
 
 use super::block::Reader;
 use super::error::Problem;
-use super::fact::{Fact, Source};
+use super::fact::Fact;
 use super::flaw::{Flaw, FlawCondition, FlawKind};
 use super::versions::Versions;
 use crate::units::{Minor, Version};
@@ -18,12 +18,7 @@ pub struct Line {
     /// The date of that release (`YYYY-MM-DD`), if known.
     pub released: Option<String>,
     pub support: Support,
-    /// The architectures for which upstream publishes Linux builds, as they appear in release file names.
-    pub linux: Vec<String>,
-    pub darwin: Vec<String>,
-    pub windows: Vec<String>,
     pub defects: Vec<Defect>,
-    pub sources: Vec<Source>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
@@ -88,9 +83,6 @@ struct Body {
     latest: Version,
     released: Option<String>,
     support: Support,
-    linux: Vec<String>,
-    darwin: Vec<String>,
-    windows: Vec<String>,
 }
 
 #[derive(Deserialize)]
@@ -107,7 +99,11 @@ impl Line {
     pub(super) fn read(mut reader: Reader) -> Result<Self, Problem> {
         let label = reader.label()?;
         let minor: Minor = label.parse().map_err(|error| reader.problem(format!("invalid label: {error}")))?;
-        let sources = reader.sources()?;
+        reader.sources()?;
+        // The published architectures are for readers of the file.
+        for system in ["linux", "darwin", "windows"] {
+            reader.required::<Vec<String>>(system)?;
+        }
         let body: Body = reader.rest()?;
         if body.latest.minor() != minor {
             return Err(reader.problem(format!("`latest` is {}, which is not a release of {minor}", body.latest)));
@@ -121,17 +117,7 @@ impl Line {
             }
         }
         reader.finish()?;
-        Ok(Self {
-            minor,
-            latest: body.latest,
-            released: body.released,
-            support: body.support,
-            linux: body.linux,
-            darwin: body.darwin,
-            windows: body.windows,
-            defects,
-            sources,
-        })
+        Ok(Self { minor, latest: body.latest, released: body.released, support: body.support, defects })
     }
 
     pub(super) fn release_status(&self, version: &Version) -> ReleaseStatus<'_> {

@@ -96,8 +96,6 @@ pub enum StartOutcome {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Started {
     pub pid: u32,
-    /// The start time in clock ticks since boot. Together with the pid, it identifies the process.
-    pub started: u64,
     /// The resolved path of the running binary, and whether the file at that path has since been replaced.
     pub exe: String,
     pub exe_replaced: bool,
@@ -177,7 +175,6 @@ pub(super) fn started(response: &Response) -> Result<StartOutcome, RuntimeError>
     }
     Ok(StartOutcome::Running(Started {
         pid: response.require_number("pid")?,
-        started: response.require_number("started")?,
         exe: identifier(response.require("exe")?),
         exe_replaced: response.require("replaced")? == "yes",
         already: response.get("already").is_some(),

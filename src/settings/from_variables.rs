@@ -6,11 +6,7 @@ use std::collections::BTreeSet;
 
 use crate::settings::command_line::WordChange;
 use crate::settings::unit::{Command, changed, plain};
-
-/// Returns the variable that etcd reads an option from.
-pub fn variable(option: &str) -> String {
-    format!("ETCD_{}", option.replace('-', "_").to_uppercase())
-}
+use crate::units::option_variable;
 
 /// A unit file from whose command some arguments were removed.
 pub struct StrippedCommand {
@@ -34,7 +30,7 @@ pub fn remove_repeated_arguments(
             Some((option, value)) => (option, value, 1),
             None => (argument, words.get(index + 1).map_or("", String::as_str), 2),
         };
-        let name = variable(option);
+        let name = option_variable(option);
         if selected(option) && (value == format!("${{{name}}}") || value == format!("${name}")) {
             changes[index..index + count].fill(WordChange::Becomes(Vec::new()));
             options.insert(option.to_owned());

@@ -1,12 +1,11 @@
 //! Predicts a member's options after a change that is already worked out, such as one that a rollback reverses.
 
-use super::from_variables::variable;
 use crate::facts::inventory::{MemberFacts, OptionSource};
 use crate::facts::settings::{Hunk, SettingsChange, SettingsKind};
 use crate::formats::config_file as yaml;
 use crate::formats::options::Sources;
 use crate::knowledge::Knowledge;
-use crate::units::Version;
+use crate::units::{Version, option_variable};
 
 /// Returns the member's facts once its files have the change, and it runs `version`. Returns `None` if its config file is not
 /// the one that the change was made for.
@@ -18,7 +17,7 @@ pub(crate) fn after_change(
 ) -> Option<MemberFacts> {
     let from_environment = facts.options.iter().filter(|option| option.source == OptionSource::Environment);
     let mut environment: Vec<(String, String)> =
-        from_environment.map(|option| (variable(&option.name), option.value.clone())).collect();
+        from_environment.map(|option| (option_variable(&option.name), option.value.clone())).collect();
     let mut config =
         facts.files.iter().find(|file| file.kind == SettingsKind::ConfigFile).map(|file| file.text.clone());
     for edit in &change.files {

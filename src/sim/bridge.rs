@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::{Duration, Instant, SystemTime};
 
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::clock::{Clock, Task, TaskHandle, millis};
@@ -154,7 +154,7 @@ pub struct SimMember<'a> {
 
 impl<'a> Bridge<'a> {
     pub fn with<T>(&self, act: impl FnOnce(&mut ActiveRun<'a>) -> T) -> T {
-        act(&mut self.run.lock().unwrap_or_else(PoisonError::into_inner))
+        act(&mut self.run.lock())
     }
 
     pub fn world<T>(&self, act: impl FnOnce(&mut World) -> T) -> T {

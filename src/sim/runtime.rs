@@ -139,9 +139,8 @@ impl SimMember<'_> {
         self.bridge.wait_until(millis(watch), is_over).await;
         self.end_wait("start").await?;
         Ok(self.bridge.world(|world| match process(world, no) {
-            Some(ProcessNow { pid, started, exe, exe_replaced, .. }) => StartOutcome::Running(Started {
+            Some(ProcessNow { pid, exe, exe_replaced, .. }) => StartOutcome::Running(Started {
                 pid,
-                started,
                 exe,
                 exe_replaced,
                 // systemd does not report this.

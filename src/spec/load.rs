@@ -419,7 +419,7 @@ fn evaluate(blocks: &[Blocks], files: &variables::Files, inputs: &Inputs, found:
             cx.reports.error_outside(SpecRule::Missing, "Missing cluster block", detail);
         }
     }
-    let spec = (!clusters.is_empty()).then(|| Spec { settings, clusters, drift, placement });
+    let spec = (!clusters.is_empty()).then_some(Spec { settings, clusters, drift, placement });
     let declared = DeclaredClusters { names: names.keys().map(ToString::to_string).collect(), is_partial };
     Evaluated { spec, declared, outputs }
 }

@@ -5,7 +5,9 @@ use std::fs;
 use std::io::{self, Read as _};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use crate::atomic_file::{self, WriteMode};
 use crate::erased::Order as _;
@@ -158,7 +160,7 @@ impl StateStore for LocalStore {
         if self.cluster.is_none() {
             return read();
         }
-        let heads = || self.heads.lock().unwrap_or_else(PoisonError::into_inner);
+        let heads = || self.heads.lock();
         let known = heads().get(id).cloned();
         known.or_else(|| read().inspect(|head| drop(heads().insert(id.to_owned(), head.clone()))))
     }
@@ -186,7 +188,7 @@ impl StateStore for LocalStore {
     fn move_runs(&self, from: &ClusterName, to: Option<&ClusterName>) -> Result<usize, StateError> {
         let mut ids = self.run_ids()?;
         ids.retain(|id| self.run_head(id).is_some_and(|head| head.cluster == *from));
-        self.heads.lock().unwrap_or_else(PoisonError::into_inner).clear();
+        self.heads.lock().clear();
         for id in &ids {
             if let Some(to) = to {
                 self.put(&run_key(id, RENAMED), to.as_str().as_bytes())?;

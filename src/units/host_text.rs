@@ -55,6 +55,13 @@ fn one_line(text: &str, max_chars: usize) -> String {
     line
 }
 
+/// Returns a key as text of a bounded length.
+pub(crate) fn key_name(key: &[u8]) -> String {
+    const MAX_CHARS: usize = 200;
+    let text = str::from_utf8(key).map_or_else(|_| key.escape_ascii().to_string(), str::to_owned);
+    text.char_indices().nth(MAX_CHARS).map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end]))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

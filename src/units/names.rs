@@ -107,6 +107,11 @@ impl AsRef<str> for MemberName {
     }
 }
 
+/// Returns the variable that etcd reads an option from.
+pub fn option_variable(option: &str) -> String {
+    format!("ETCD_{}", option.replace('-', "_").to_uppercase())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

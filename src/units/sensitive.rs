@@ -4,7 +4,8 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
-use std::sync::{PoisonError, RwLock};
+
+use parking_lot::RwLock;
 
 use super::HIDDEN;
 
@@ -29,12 +30,12 @@ pub(crate) fn register(value: &str) {
     let in_json = &quoted[1..quoted.len() - 1];
     let lines = value.lines().map(str::trim).filter(|line| line.len() >= MIN_LINE_CHARS && !line.starts_with("-----"));
     let forms = [value, in_json].into_iter().chain(lines);
-    let mut values = VALUES.write().unwrap_or_else(PoisonError::into_inner);
+    let mut values = VALUES.write();
     values.extend(forms.map(|form| (Reverse(form.len()), form.to_owned())));
 }
 
 pub(super) fn hide(text: &str) -> String {
-    let values = VALUES.read().unwrap_or_else(PoisonError::into_inner);
+    let values = VALUES.read();
     let mut text = text.to_owned();
     for (_, value) in values.iter() {
         if value.chars().count() >= MIN_CHARS_INSIDE_WORD {
@@ -64,7 +65,7 @@ fn hide_word(text: &str, word: &str) -> String {
 
 /// Hides the end of a value at the start of the text.
 pub(super) fn hide_leading_fragment(text: &str) -> String {
-    let values = VALUES.read().unwrap_or_else(PoisonError::into_inner);
+    let values = VALUES.read();
     let endings = values.iter().flat_map(|(_, value)| value.char_indices().map(|(start, _)| &value[start..]));
     let longest = endings.filter(|ending| text.starts_with(ending)).map(str::len).max();
     match longest {

@@ -11,8 +11,6 @@ use crate::view::output::{NameEntry, Output};
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::{drift, session, spec};
 
-const LABEL: usize = 10;
-
 /// The thing that a name refers to.
 #[derive(Debug, Clone, Copy, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -42,13 +40,13 @@ pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
                 RuleKind::Command => "a rule for commands",
             };
             head(&mut page, rule.name, kind);
-            row(&mut page, "what", rule.what);
-            row(&mut page, "why", rule.why);
-            row(&mut page, "fix", &(rule.fix)().to_plain_text());
+            page.fact("what", rule.what);
+            page.fact("why", rule.why);
+            page.fact("fix", &(rule.fix)().to_plain_text());
             if let Some(grounds) = grounds(rule) {
-                row(&mut page, "versions", grounds.versions);
+                page.fact("versions", grounds.versions);
                 let own = "quorate's own precaution, not required by the etcd documentation".to_owned();
-                row(&mut page, "source", &if grounds.sources.is_empty() { own } else { grounds.sources.join("; ") });
+                page.fact("source", &if grounds.sources.is_empty() { own } else { grounds.sources.join("; ") });
             }
         }
         Explained::Fact(found) => {
@@ -59,9 +57,9 @@ pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
             }
             match (found.versions, found.since) {
                 _ if found.flag.is_some() => {}
-                (Some(versions), _) => row(&mut page, "versions", &versions.to_string()),
-                (None, Some(since)) => row(&mut page, "since", &since.to_string()),
-                (None, None) => row(&mut page, "versions", "all"),
+                (Some(versions), _) => page.fact("versions", &versions.to_string()),
+                (None, Some(since)) => page.fact("since", &since.to_string()),
+                (None, None) => page.fact("versions", "all"),
             }
         }
         Explained::Rung(rung) => write_rung(&mut page, rung),
@@ -137,36 +135,30 @@ fn head(page: &mut Page, name: &str, kind: &str) {
     page.text(0, Tone::Strong, &format!("{name}: {kind}"));
 }
 
-fn row(page: &mut Page, label: &str, text: &str) {
-    if !text.is_empty() {
-        page.row(2, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, text);
-    }
-}
-
 fn write_fact(page: &mut Page, fact: &Fact, kind: &str) {
     head(page, &fact.name, kind);
-    row(page, "what", &fact.what);
-    row(page, "why", fact.why.as_deref().unwrap_or_default());
-    row(page, "fix", fact.fix.as_deref().unwrap_or_default());
-    row(page, "source", &fact.sources.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "));
+    page.fact("what", &fact.what);
+    page.fact("why", fact.why.as_deref().unwrap_or_default());
+    page.fact("fix", fact.fix.as_deref().unwrap_or_default());
+    page.fact("source", &fact.sources.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "));
 }
 
 fn write_flag(page: &mut Page, flag: &Flag) {
     head(page, &flag.name, kind(FactKind::Option));
-    row(page, "versions", &flag.versions.to_string());
-    row(page, "variable", &flag.env);
-    row(page, "file key", flag.config_key.as_deref().unwrap_or_default());
+    page.fact("versions", &flag.versions.to_string());
+    page.fact("variable", &flag.env);
+    page.fact("file key", flag.config_key.as_deref().unwrap_or_default());
     let config_note = flag.not_in_config.as_ref().map(|versions| format!("not read from a config file ({versions})"));
-    row(page, "file", &config_note.unwrap_or_default());
-    row(page, "ignored", &flag.ignored.as_ref().map(ToString::to_string).unwrap_or_default());
-    row(page, "deprecated", &flag.deprecated.as_ref().map(ToString::to_string).unwrap_or_default());
+    page.fact("file", &config_note.unwrap_or_default());
+    page.fact("ignored", &flag.ignored.as_ref().map(ToString::to_string).unwrap_or_default());
+    page.fact("deprecated", &flag.deprecated.as_ref().map(ToString::to_string).unwrap_or_default());
     let defaults: Vec<String> =
         flag.defaults.iter().map(|default| format!("{:?} ({})", default.value, default.versions)).collect();
-    row(page, "default", &defaults.join(" · "));
-    row(page, "instead", &replacement_text(flag));
-    row(page, "guards", flag.guards.as_deref().unwrap_or_default());
-    row(page, "fix", flag.advice.as_deref().unwrap_or_default());
-    row(page, "source", &flag.sources.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "));
+    page.fact("default", &defaults.join(" · "));
+    page.fact("instead", &replacement_text(flag));
+    page.fact("guards", flag.guards.as_deref().unwrap_or_default());
+    page.fact("fix", flag.advice.as_deref().unwrap_or_default());
+    page.fact("source", &flag.sources.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "));
 }
 
 /// Describes the replacement of a removed option.

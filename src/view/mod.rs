@@ -59,7 +59,6 @@ pub use plans::refusal::refusals_text;
 pub(crate) use plans::refusal::{failure_text, later_refusals_text, stale_plan_text};
 pub(crate) use plans::stages::subject_name;
 pub use progress::abort_report::AbortReport;
-pub use progress::availability::CompletedRungs;
 pub use progress::logs::unexpected_text;
 pub use progress::reporter::{Clock, ProgressFormat, Reporter};
 pub use progress::summary::RunSummary;

@@ -92,7 +92,7 @@ pub(crate) fn maintenance_row(cluster: &ClusterName, done: &[DueChore], left: &M
 }
 
 fn describe_agenda(done: &[DueChore], agenda: &Agenda) -> (ClusterOutcome, String) {
-    let describe_all = |chores: &[DueChore]| listed(&chores.iter().map(describe_chore).collect::<Vec<_>>());
+    let describe_all = |chores: &[DueChore]| listed(chores.iter().map(describe_chore).collect::<Vec<_>>());
     let mut outcome = ClusterOutcome::NoChanges;
     let mut parts = Vec::new();
     if !done.is_empty() {

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use http::StatusCode;
+use parking_lot::Mutex;
 
 use super::serve::{METRICS, PLAIN, text};
 use super::{WatchError, serve_at};
@@ -30,10 +31,6 @@ struct Known {
 pub(crate) struct Board(Arc<Mutex<BTreeMap<ClusterName, Known>>>);
 
 impl Board {
-    fn clusters(&self) -> MutexGuard<'_, BTreeMap<ClusterName, Known>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Serves `/metrics` and `/healthz` for as long as the runtime runs.
     pub async fn serve(&self, address: Option<SocketAddr>) -> Result<(), WatchError> {
         let board = self.clone();
@@ -41,7 +38,7 @@ impl Board {
             "/metrics" => text(
                 StatusCode::OK,
                 METRICS,
-                backup_metrics(board.clusters().iter().map(|(name, it)| (name, &it.metrics))),
+                backup_metrics(board.0.lock().iter().map(|(name, it)| (name, &it.metrics))),
             ),
             "/healthz" => text(StatusCode::OK, PLAIN, "ok\n".to_owned()),
             _ => text(StatusCode::NOT_FOUND, PLAIN, "/metrics /healthz\n".to_owned()),
@@ -51,23 +48,23 @@ impl Board {
 
     /// Forgets the clusters that are no longer selected.
     pub fn retain(&self, is_selected: impl Fn(&ClusterName) -> bool) {
-        self.clusters().retain(|name, _| is_selected(name));
+        self.0.lock().retain(|name, _| is_selected(name));
     }
 
     pub fn knows(&self, cluster: &ClusterName) -> bool {
-        self.clusters().contains_key(cluster)
+        self.0.lock().contains_key(cluster)
     }
 
     /// Adds a cluster with its newest stored backup, so that a restart of the service keeps the schedule.
     pub fn add(&self, cluster: &ClusterName, newest: Option<&BackupSummary>) {
         let newest = newest.map(|backup| (backup.taken_at, backup.size));
-        self.clusters().entry(cluster.clone()).or_default().metrics.newest = newest;
+        self.0.lock().entry(cluster.clone()).or_default().metrics.newest = newest;
     }
 
     /// Returns the time until a cluster's next backup.
     pub fn due_in(&self, cluster: &ClusterName, every: Duration) -> Duration {
         let left = |since: Timestamp, delay: Duration| delay.saturating_sub(Timestamp::now().since(since));
-        match self.clusters().get(cluster).map(|known| (known.failed_at, known.metrics.newest)) {
+        match self.0.lock().get(cluster).map(|known| (known.failed_at, known.metrics.newest)) {
             Some((Some(failed), _)) => left(failed, every.min(RETRY_DELAY)),
             Some((None, Some((taken, _)))) => left(taken, every),
             _ => Duration::ZERO,
@@ -76,7 +73,7 @@ impl Board {
 
     /// Returns whether the event is worth a line in the service's log.
     pub fn record(&self, cluster: &ClusterName, event: &ServiceEvent) -> bool {
-        let mut clusters = self.clusters();
+        let mut clusters = self.0.lock();
         let now = Timestamp::now();
         let Known { metrics, failed_at, logged } = clusters.entry(cluster.clone()).or_default();
         match event {

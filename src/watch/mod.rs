@@ -17,7 +17,7 @@ mod tests;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Instant;
 
 use change::NotificationState;
@@ -25,6 +25,8 @@ use send::Sender;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
+
+use parking_lot::Mutex;
 
 use crate::drift::latest::{CHECK_TIMEOUT, Counts, Last};
 use crate::drift::sweep::LastSweep;
@@ -65,11 +67,11 @@ enum Latest {
 
 impl Published {
     fn last(&self) -> Option<(Latest, Instant)> {
-        self.last.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.last.lock().clone()
     }
 
     fn set(&self, latest: Latest) {
-        *self.last.lock().unwrap_or_else(PoisonError::into_inner) = Some((latest, Instant::now()));
+        *self.last.lock() = Some((latest, Instant::now()));
     }
 }
 

@@ -91,7 +91,7 @@ pub(super) fn drift_page(path: &str, published: &Published, every: Span) -> Resp
                 Some((Latest::Fleet(sweep), _)) => sweep_service_metrics(&sweep),
             };
             if let Some(board) = &published.maintenance {
-                metrics += &maintenance_metrics(&board.lock().unwrap_or_else(std::sync::PoisonError::into_inner));
+                metrics += &maintenance_metrics(&board.lock());
             }
             text(StatusCode::OK, METRICS, metrics)
         }

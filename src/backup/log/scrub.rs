@@ -4,7 +4,9 @@
 //! others take turns within a budget, which finds damage that leaves no trace in a listing.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use super::block;
 use super::catalog::{Catalog, Extent, Objects, TimelineId};
@@ -74,15 +76,15 @@ impl Upkeep {
 
     /// Notes an object that the recorder has stored, so that its removal is noticed.
     pub fn remember(&self, key: String) {
-        self.stored.lock().unwrap_or_else(PoisonError::into_inner).push(key);
+        self.stored.lock().push(key);
     }
 
     /// Runs one round. Dropping the future ends it soon.
     pub async fn run(&self, now: Timestamp) -> Round {
         let this = self.clone();
         let round = in_background(&|_| (), move |job| {
-            let mut memory = this.memory.lock().unwrap_or_else(PoisonError::into_inner);
-            let stored = std::mem::take(&mut *this.stored.lock().unwrap_or_else(PoisonError::into_inner));
+            let mut memory = this.memory.lock();
+            let stored = std::mem::take(&mut *this.stored.lock());
             memory.objects.extend(stored.into_iter().map(|key| (key, Stamp::default())));
             memory.run(&this.log, now, job)
         });

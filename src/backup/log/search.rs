@@ -12,7 +12,8 @@ use crate::backup::error::BackupError;
 use crate::backup::formats::identities::Identities;
 use crate::erased::Order as _;
 use crate::etcd::{KeyChange, Transaction};
-use crate::plan::model::{KeyFilter, key_name};
+use crate::plan::model::KeyFilter;
+use crate::units::host_text::key_name;
 use crate::units::{Revision, Timestamp};
 
 #[derive(Debug, Clone)]

@@ -15,7 +15,7 @@ use crate::cli::fleet::report::{self, Report};
 use crate::cli::screen::Format;
 use crate::cli::session::runtime;
 use crate::cli::source::TrustOptions;
-use crate::cli::{again, session, specs};
+use crate::cli::{again, session};
 use crate::doctor::DoctorReport;
 use crate::session::fleet::pool;
 use crate::session::{CommandRule, Session};
@@ -28,6 +28,7 @@ use crate::view::health::doctor_page::doctor_html;
 
 /// Measure the disks, links and keys of the cluster, without changing it.
 #[derive(Debug, Args)]
+#[command(mut_arg("age_key", |key| key.requires("backup")))]
 pub(in crate::cli) struct DoctorArgs {
     /// How long to sample. etcd measures round trips only every 30 seconds.
     #[arg(long = "for", value_name = "DURATION", default_value = "10s")]
@@ -41,9 +42,6 @@ pub(in crate::cli) struct DoctorArgs {
     /// Also show each member's measurements, and the largest prefixes and keys.
     #[arg(long)]
     verbose: bool,
-    /// A file with a private age key that decrypts the backup. Can be repeated.
-    #[arg(long, value_name = "FILE", requires = "backup")]
-    age_key: Vec<PathBuf>,
     #[command(flatten)]
     trust: TrustOptions,
     #[command(flatten)]
@@ -72,7 +70,7 @@ fn run(args: &DoctorArgs, context: &Context) -> Result<Exit, Failure> {
         return run_fleet(args, context);
     }
     let mut session = session::open(context)?;
-    session.identity_files = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
+    session.identity_files = args.trust.key_files();
     session.allows_unsigned = args.trust.allow_unsigned;
     // In a file or a pipe, the report stands alone.
     let is_live = context.screen.progress_format() == ProgressFormat::Live;

@@ -1,9 +1,7 @@
 //! `quorate rehearse`: applies the declared change to a throwaway clone of the cluster.
 
-use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
-
 use clap::Args;
+use parking_lot::Mutex;
 
 use crate::cli::args::{Json, SpecOptions};
 use crate::cli::command::{Command, Example, Invocation, example};
@@ -14,7 +12,7 @@ use crate::cli::screen::Format;
 use crate::cli::session::runtime;
 use crate::cli::signals::Signals;
 use crate::cli::source::TrustOptions;
-use crate::cli::{again, session, specs};
+use crate::cli::{again, session};
 use crate::journal::Ending;
 use crate::session::rehearse::{Check, Message, RehearsalRequest, RehearseError};
 use crate::session::{CommandRule, Planned};
@@ -23,13 +21,11 @@ use crate::view::{Again, rehearsal as view};
 
 /// Try the declared change on a throwaway clone of the cluster.
 #[derive(Debug, Args)]
+#[command(mut_arg("age_key", |key| key.requires("backup")))]
 pub(in crate::cli) struct RehearseArgs {
     /// Restore the clone from this backup instead of a fresh one: an ID, a backup directory or a snapshot file.
     #[arg(long, value_name = "BACKUP")]
     backup: Option<String>,
-    /// A file with a private age key that decrypts the backup. Can be repeated.
-    #[arg(long, value_name = "FILE", requires = "backup")]
-    age_key: Vec<PathBuf>,
     #[command(flatten)]
     trust: TrustOptions,
     /// Run this shell command before the change, while versions are mixed, and after it. It finds the clone in
@@ -78,7 +74,7 @@ fn run(args: &RehearseArgs, context: &Context) -> Result<Exit, Failure> {
     let check = args.check.clone().map(|command| Check { command, timeout: args.check_timeout });
     let request = RehearsalRequest { backup: args.backup.clone(), check, rollback: args.rollback, keep: args.keep };
     let mut session = session::open(context)?;
-    session.identity_files = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
+    session.identity_files = args.trust.key_files();
     session.allows_unsigned = args.trust.allow_unsigned;
     let screen = &context.screen;
     let is_human = screen.format == Format::Human;
@@ -92,7 +88,7 @@ fn run(args: &RehearseArgs, context: &Context) -> Result<Exit, Failure> {
         let signals = Signals::listen()?;
         let reporter = Mutex::new(screen.reporter(None));
         let watcher = |message: Message| {
-            let mut reporter = reporter.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut reporter = reporter.lock();
             if let Message::Event(event) = &message {
                 return reporter.event(event);
             }
@@ -105,7 +101,7 @@ fn run(args: &RehearseArgs, context: &Context) -> Result<Exit, Failure> {
             }
         };
         let result = session.rehearse(&plan, live, &request, signals.stop(), &watcher).await;
-        reporter.lock().unwrap_or_else(PoisonError::into_inner).close();
+        reporter.lock().close();
         Ok::<_, Failure>((plan, result))
     })?;
     let rehearsal = match result {

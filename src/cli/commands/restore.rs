@@ -1,7 +1,5 @@
 //! `quorate restore`: restores the whole cluster or some keys, from a backup or a moment in time, after approval.
 
-use std::path::PathBuf;
-
 use clap::Args;
 
 use crate::cli::approve::ApprovalRequest;
@@ -14,7 +12,7 @@ use crate::cli::frontend::TerminalFrontend;
 use crate::cli::keys::KeyOptions;
 use crate::cli::session::runtime;
 use crate::cli::source::{SourceOptions, TrustOptions, parse_bump};
-use crate::cli::{again, session, specs};
+use crate::cli::{again, session};
 use crate::facts::data_swap::UNLEASED;
 use crate::plan::commands::restore::Begin;
 use crate::session::frontend::Frontend;
@@ -32,9 +30,6 @@ pub(in crate::cli) struct RestoreArgs {
     /// With -prefix, -key or -namespace, also reset the keys that have changed. A backup saves their values first.
     #[arg(long, requires = "keys", conflicts_with_all = ["bump_revision", "from_scratch"])]
     overwrite: bool,
-    /// A file with a private age key that decrypts the backup. Can be repeated.
-    #[arg(long, value_name = "FILE")]
-    age_key: Vec<PathBuf>,
     #[command(flatten)]
     trust: TrustOptions,
     /// Raise the revision by N and mark earlier revisions compacted, so that watchers reload. Kubernetes data gets a
@@ -86,7 +81,7 @@ impl Command for RestoreArgs {
 
 fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
     let bump = args.bump_revision.map(|bump| format!("-bump-revision={bump}"));
-    let identity_files: Vec<_> = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
+    let identity_files = args.trust.key_files();
     let mut resume_options = again::identity_options(&identity_files);
     resume_options.extend(args.trust.option());
     resume_options.extend(args.branch.map(|branch| format!("-branch={branch}")));

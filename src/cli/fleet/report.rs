@@ -50,7 +50,7 @@ impl Report {
             (None, _) => Default::default(),
             (Some(error), Format::Json) => (json_line(&cluster_error_json(&row.cluster, error)), String::new()),
             (Some(trouble), Format::Human) => {
-                (String::new(), cluster_heading(&row.cluster, style) + &failure_text(&trouble, style))
+                (String::new(), cluster_heading(&row.cluster, style) + &failure_text(trouble, style))
             }
         };
         Self { row, out, err }

@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 use std::future::Future;
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::execute::interfaces::event::Event;
 use crate::plan::model::StepId;
@@ -31,14 +32,14 @@ impl<'a> PendingResponses<'a> {
     ) -> Self {
         let remaining = Mutex::new(members.into_iter().cloned().collect());
         let pending = Self { events, step, what, timeout, remaining };
-        pending.report(&pending.remaining.lock().unwrap_or_else(PoisonError::into_inner));
+        pending.report(&pending.remaining.lock());
         pending
     }
 
     /// Awaits one member's response.
     pub async fn track<T>(&self, member: &MemberName, response: impl Future<Output = T>) -> T {
         let response = response.await;
-        let mut remaining = self.remaining.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut remaining = self.remaining.lock();
         remaining.remove(member);
         self.report(&remaining);
         response
@@ -63,13 +64,13 @@ mod tests {
         let reported = Mutex::new(Vec::new());
         let events = |event| {
             let Event::Progress { what, bound_ms, .. } = event else { panic!("{event:?}") };
-            reported.lock().unwrap().push((what, bound_ms));
+            reported.lock().push((what, bound_ms));
         };
         let members: Vec<MemberName> = ["m1", "m2"].map(|name| name.parse().unwrap()).to_vec();
         let pending = PendingResponses::new(&events, StepId(3), "the hash", Duration::from_secs(2), &members);
         assert_eq!(pending.track(&members[0], async { 7 }).await, 7);
         pending.track(&members[1], async {}).await;
         let line = |names: &str| (format!("waiting for the hash ({names})"), Some(2_000));
-        assert_eq!(*reported.lock().unwrap(), [line("m1, m2"), line("m2")]);
+        assert_eq!(*reported.lock(), [line("m1, m2"), line("m2")]);
     }
 }

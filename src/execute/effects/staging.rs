@@ -127,12 +127,12 @@ impl Performer<'_> {
         if let Some(image) = pin.image() {
             member.runtime.installer().stage_image(image, version, &programs).await?;
         }
-        let sent = std::sync::Mutex::new(BTreeMap::<String, u64>::new());
+        let sent = parking_lot::Mutex::new(BTreeMap::<String, u64>::new());
         let sizes = pin.binaries.iter().filter(|(program, _)| wanted.contains(program));
         let total = Bytes(sizes.map(|(_, binary)| binary.size.0).sum());
         let transfer = self.world.clock.stopwatch();
         let progress = |program: &str, bytes: Bytes| {
-            let Ok(mut sent) = sent.lock() else { return };
+            let mut sent = sent.lock();
             sent.insert(program.to_owned(), bytes.0);
             let done = Bytes(sent.values().sum());
             if is_nearly_sent(done, total, transfer.elapsed()) {

@@ -2,8 +2,9 @@
 
 use std::cell::Cell;
 use std::path::Path;
-use std::sync::Mutex;
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::backup::Progress;
 use crate::clock::{Stopwatch, millis};
@@ -215,7 +216,7 @@ fn report_progress(
     // The member's client times out a stream that sends nothing.
     let client = || world.member(&action.member).ok().map(|member| millis(member.client.deadline()));
     let stall_ms = if matches!(progress, Progress::Snapshot { .. }) { client() } else { None };
-    let Ok(mut last_reported) = last_reported.lock() else { return };
+    let mut last_reported = last_reported.lock();
     let mark = done.0 / PROGRESS_INTERVAL;
     let is_transfer = matches!(progress, Progress::Snapshot { .. } | Progress::V2 { .. } | Progress::Storing { .. });
     if is_transfer && *last_reported == mark && Some(done) != total {

@@ -2,8 +2,10 @@
 //! the members being changed.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
+
+use parking_lot::Mutex;
 
 use crate::clock::Stopwatch;
 use crate::execute::gates::{GateObservation, judge, votes};
@@ -49,11 +51,11 @@ pub struct PendingHost(Arc<Mutex<Option<(MemberName, Duration)>>>);
 
 impl PendingHost {
     pub fn now(&self) -> Option<(MemberName, Duration)> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.0.lock().clone()
     }
 
     fn set(&self, pending: Option<(MemberName, Duration)>) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = pending;
+        *self.0.lock() = pending;
     }
 }
 

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
 use futures_util::future::LocalBoxFuture;
+use parking_lot::Mutex;
 
 use crate::backup::{Assembled, BackupFile, ExamineBy, Examined, Progress};
 use crate::clock::Clock;
@@ -91,11 +91,11 @@ pub(crate) enum MovePhase {
 
 impl MovingMember<'_> {
     pub fn phase(&self) -> MovePhase {
-        *self.phase.lock().unwrap_or_else(PoisonError::into_inner)
+        *self.phase.lock()
     }
 
     pub fn enter(&self, phase: MovePhase) {
-        *self.phase.lock().unwrap_or_else(PoisonError::into_inner) = phase;
+        *self.phase.lock() = phase;
     }
 }
 

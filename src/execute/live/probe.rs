@@ -4,10 +4,11 @@ mod link;
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::FutureExt as _;
+use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval_at, timeout};
@@ -79,13 +80,8 @@ struct Shared {
 }
 
 impl Shared {
-    fn record(&self) -> MutexGuard<'_, Record> {
-        // A panic while counting must not stop the run. At worst, the statistics are off.
-        self.record.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn update(&self, update: impl FnOnce(&mut Record, Duration)) {
-        let mut record = self.record();
+        let mut record = self.record.lock();
         update(&mut record, self.started.elapsed());
     }
 }
@@ -131,7 +127,7 @@ impl Watcher {
             knowledge: world.knowledge.clone(),
         });
         if let Some(voters) = plan.steps().find_map(|step| voters_of(&step.before)) {
-            shared.record().restrict_to(&voters);
+            shared.record.lock().restrict_to(&voters);
         }
         let voters_during = plan.steps().filter_map(|step| Some((step.id, voters_of(&step.before)?))).collect_map();
         let voters_after = plan.steps().filter_map(|step| Some((step.id, voters_of(&step.after)?))).collect_map();
@@ -163,7 +159,7 @@ impl Watcher {
     /// Attributes the following requests to this step.
     pub fn enter_step(&self, step: StepId) {
         if let Some(watched) = &self.watched {
-            let mut record = watched.shared.record();
+            let mut record = watched.shared.record.lock();
             record.enter_step(step);
             if let Some(voters) = watched.voters_during.get(&step) {
                 record.restrict_to(voters);
@@ -174,7 +170,7 @@ impl Watcher {
     /// Returns the statistics of a finished step.
     pub fn end_step(&self, step: StepId) -> Option<Answers> {
         let watched = self.watched.as_ref()?;
-        let mut record = watched.shared.record();
+        let mut record = watched.shared.record.lock();
         if let Some(voters) = watched.voters_after.get(&step) {
             record.restrict_to(voters);
         }
@@ -184,7 +180,7 @@ impl Watcher {
     /// Returns the stall that exceeded the spec's limit, the longest stall so far, and the limit.
     pub fn stalled(&self) -> Option<(Stalled, Duration, Duration)> {
         let watched = self.watched.as_ref()?;
-        let record = watched.shared.record();
+        let record = watched.shared.record.lock();
         Some((record.stalled()?, record.longest_stall(), watched.policy.max_stall?.duration()))
     }
 
@@ -206,7 +202,7 @@ impl Watcher {
                      del {KEY}` (v2 API: `etcdctl rm /{KEY}`)"
             )));
         }
-        let mut record = watched.shared.record();
+        let mut record = watched.shared.record.lock();
         let open = record.open_steps();
         let steps = open.into_iter().filter_map(|step| Some((step, record.end_step(step)?))).collect();
         FinalStats { steps, whole: record.whole() }
@@ -264,7 +260,7 @@ impl Reporter {
                     return std::future::pending().await;
                 }
                 Err(_) => {
-                    let members = shared.record().recent(shared.started.elapsed());
+                    let members = shared.record.lock().recent(shared.started.elapsed());
                     events(Event::Strip { members });
                 }
             }
@@ -317,7 +313,7 @@ impl MemberProbe {
             if self.away.wait_for(|away| !*away).await.is_err() {
                 return;
             }
-            if !self.shared.record().is_measured(&self.name) {
+            if !self.shared.record.lock().is_measured(&self.name) {
                 continue;
             }
             let started = Instant::now();

@@ -1,11 +1,12 @@
 //! One login for each context, which all clusters and observations share.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use kube::config::KubeConfigOptions;
 use kube::{Client, Config};
+use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
 use super::{KubeError, run};
@@ -23,7 +24,7 @@ struct Login {
 pub(super) async fn shared_client(context: Option<String>) -> Result<Client, KubeError> {
     static LOGINS: Mutex<BTreeMap<Option<String>, Arc<Login>>> = Mutex::new(BTreeMap::new());
     let login = {
-        let mut logins = LOGINS.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut logins = LOGINS.lock();
         logins.retain(|_, login| login.since.elapsed() < MAX_LOGIN_AGE);
         let new_login = || Arc::new(Login { since: Instant::now(), client: OnceCell::new() });
         logins.entry(context.clone()).or_insert_with(new_login).clone()

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::kubernetes::fields::Variable;
+use crate::units::option_variable;
 
 /// etcd reads these only if it starts without data.
 const BOOTSTRAP_OPTIONS: [&str; 2] = ["initial-cluster", "initial-cluster-state"];
@@ -72,7 +73,7 @@ impl Launch {
     pub fn with_options(mut self, options: &[String]) -> Self {
         for (name, value) in options.iter().filter_map(|option| option.strip_prefix("--")?.split_once('=')) {
             self.remove_option(name);
-            self.env.push(Variable::new(&variable_name(name), value));
+            self.env.push(Variable::new(&option_variable(name), value));
         }
         self
     }
@@ -98,7 +99,7 @@ impl Launch {
 
     /// The option must be one that takes a value.
     fn remove_option(&mut self, name: &str) {
-        self.env.retain(|variable| variable.name() != variable_name(name));
+        self.env.retain(|variable| variable.name() != option_variable(name));
         let mut kept = Vec::new();
         let mut arguments = self.arguments().unwrap_or_default().into_iter();
         while let Some(argument) = arguments.next() {
@@ -110,10 +111,6 @@ impl Launch {
         }
         self.set_arguments(kept);
     }
-}
-
-fn variable_name(option: &str) -> String {
-    format!("ETCD_{}", option.to_ascii_uppercase().replace('-', "_"))
 }
 
 #[cfg(test)]

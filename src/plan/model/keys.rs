@@ -5,6 +5,7 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 
 use crate::formats::kubernetes;
+use crate::units::host_text::key_name;
 use crate::units::{MemberName, Revision, Timestamp};
 
 /// The keys that have one of the prefixes or one of the names, or are of one of the Kubernetes namespaces.
@@ -47,13 +48,6 @@ impl KeyFilter {
         let namespaces = self.namespaces.iter().map(|namespace| format!("-namespace={namespace}"));
         prefixes.chain(self.keys.iter().map(|key| format!("-key={key}"))).chain(namespaces)
     }
-}
-
-/// Returns a key as text of a bounded length.
-pub(crate) fn key_name(key: &[u8]) -> String {
-    const MAX_CHARS: usize = 200;
-    let text = str::from_utf8(key).map_or_else(|_| key.escape_ascii().to_string(), str::to_owned);
-    text.char_indices().nth(MAX_CHARS).map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end]))
 }
 
 /// A number of keys, and the names of the first few.

@@ -32,7 +32,7 @@ pub(crate) use data_move::{DataLocation, DataMove, UnfinishedMove};
 pub(crate) use first_member::{FirstMemberHold, PausedPass};
 pub use gate::Gate;
 pub(crate) use going_back::{ClusterPart, Fate, WayBack};
-pub(crate) use keys::{KeyCount, KeyDiff, KeyFilter, KeyRestore, KeySource, key_name};
+pub(crate) use keys::{KeyCount, KeyDiff, KeyFilter, KeyRestore, KeySource};
 pub use kind::Kind;
 pub(crate) use maintenance::{ClientUrlChange, DefragAction, HookCall, Neighbor, Reboot, StopConditions};
 pub use member::{HandOver, MemberAction, Operation, Role};
@@ -666,6 +666,7 @@ pub struct Step {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
+#[allow(clippy::enum_variant_names, reason = "saved plans hold the names")]
 pub enum Undo {
     /// The step changes nothing that is in use.
     NothingToUndo,

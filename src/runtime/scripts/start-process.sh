@@ -67,7 +67,6 @@ exit_if_running() {
 
 ready() {
     emit pid "$pid"
-    emit started "$started"
     read_exe "$pid"
     emit exe "$exe"
     emit replaced "$replaced"

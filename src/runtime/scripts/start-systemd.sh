@@ -51,7 +51,6 @@ main() {
     fi
     if [ -n "$ready" ] && [ "${prop_main:-0}" != 0 ] && read_process "$prop_main"; then
         emit pid "$prop_main"
-        emit started "$started"
         read_exe "$prop_main"
         emit exe "$exe"
         emit replaced "$replaced"

@@ -56,7 +56,7 @@ impl SetMember<'_> {
         // Only now, because Kubernetes replaces the pod once its timer is gone, with whatever the template has then.
         restart_timer::settle(self.installer.host, TimerOrder::Disarm).await?;
         match already {
-            Some(pod) => Ok(self.started(&pod, true)),
+            Some(_) => Ok(self.started(true)),
             None => self.watch_pod(options, watch).await.map_err(|error| self.error(error)),
         }
     }
@@ -94,7 +94,7 @@ impl SetMember<'_> {
                 if (pod.is_ready() && !is_joining)
                     || self.may_stay_unready(&pod, running_for, is_joining, watch).await?
                 {
-                    return Ok(self.started(&pod, false));
+                    return Ok(self.started(false));
                 }
                 if !is_joining && running_for > watch + pod.etcd().probe_delay() {
                     return Ok(StartOutcome::Died(self.death(&pod).await));
@@ -135,14 +135,8 @@ impl SetMember<'_> {
             && !set.pods(&set.read().await?).await?.iter().any(|pod| pod.is_ready()))
     }
 
-    fn started(&self, pod: &SetPod, already: bool) -> StartOutcome {
-        StartOutcome::Running(Started {
-            pid: POD_PID,
-            started: container_number(pod),
-            exe: self.site.binary.clone(),
-            exe_replaced: false,
-            already,
-        })
+    fn started(&self, already: bool) -> StartOutcome {
+        StartOutcome::Running(Started { pid: POD_PID, exe: self.site.binary.clone(), exe_replaced: false, already })
     }
 
     async fn death(&self, pod: &SetPod) -> Death {

@@ -113,7 +113,7 @@ async fn the_old_binary_is_saved_and_restored() {
     assert_eq!(find_kept(&fixture.host, b.old, &store, &OLD).await.unwrap().as_ref(), Some(&kept));
     assert_eq!(find_kept(&fixture.host, b.new, &store, &OLD).await.unwrap(), None);
     swap_binary(&fixture.host, &b.swap()).await.unwrap();
-    let back = SwapBack { path: b.path.clone(), kept: kept, old_target: None, old: b.old, new: b.new };
+    let back = SwapBack { path: b.path.clone(), kept, old_target: None, old: b.old, new: b.new };
     assert_eq!(swap_back(&fixture.host, &back).await.unwrap(), SwapState::Swapped);
     assert_eq!(b.now(), b.old);
     assert_eq!(swap_back(&fixture.host, &back).await.unwrap(), SwapState::Already);

@@ -41,11 +41,11 @@ async fn starts_once_shows_what_runs_and_stops_cleanly() {
     let first = running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap());
     assert!(!first.already);
     let again = running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap());
-    assert_eq!((again.pid, again.started, again.already), (first.pid, first.started, true));
+    assert_eq!((again.pid, again.already), (first.pid, true));
 
     serving(&fixture).await;
     let process = now(&fixture, &site).await;
-    assert_eq!((process.pid, process.started), (first.pid, first.started));
+    assert_eq!(process.pid, first.pid);
     assert_eq!(process.exe, site.binary);
     assert!(!process.exe_replaced);
     assert_eq!(process.exe_sha256, Some(digest_of(site.binary.as_ref())));
@@ -173,7 +173,7 @@ async fn a_member_started_by_hand_after_a_stop_is_not_started_twice() {
     let started = running(member_runtime(&fixture.host, &site).start(NO_WATCH).await.unwrap());
     assert_eq!((Some(started.pid), started.already), (by_hand.id(), true));
     let pid_file = fs::read_to_string(fixture.path("run/m1/pid")).unwrap();
-    assert_eq!(pid_file, format!("{}\n{}\n", started.pid, started.started));
+    assert_eq!(pid_file.lines().next(), Some(started.pid.to_string().as_str()));
     assert!(!fixture.path("run/m1/exit").exists());
 }
 

@@ -119,7 +119,7 @@ async fn upgrade_one((old_version, old): &(Version, PathBuf), (new_version, new)
 
     stop_cleanly(&fixture, &site).await;
     copy_data_dir(&fixture.host, &site, &request(new_version), LONG, &|_| {}).await.unwrap();
-    let back = SwapBack { path: site.binary.clone(), kept: kept, old_target: None, old: old_digest, new: new_digest };
+    let back = SwapBack { path: site.binary.clone(), kept, old_target: None, old: old_digest, new: new_digest };
     swap_back(&fixture.host, &back).await.unwrap();
     assert_eq!(digest_of(site.binary.as_ref()), old_digest);
 }

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use crate::backup::log::{ChangeLog, ReplayedId};
 use crate::backup::{BackupError, BackupScope, Listing, Repository, StoredBackup, Trust};
@@ -40,7 +41,7 @@ impl BackupsByName {
         if cluster.backup.store().is_some() {
             return named(&read(&cluster.backup));
         }
-        let mut dirs = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut dirs = self.0.lock();
         named(dirs.entry(cluster.backup.dir.clone()).or_insert_with(|| read(&cluster.backup)))
     }
 }

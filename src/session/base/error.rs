@@ -162,7 +162,7 @@ impl SessionError {
 
 /// Only a fallback, because state errors carry their own hints.
 fn state_hint(_: &StateError) -> Fix {
-    Fix::from(REPLAN_HINT())
+    REPLAN_HINT()
 }
 
 fn execute_hint(error: &ExecuteError) -> Fix {
@@ -262,7 +262,7 @@ fn runtime_hint(error: &RuntimeError) -> Fix {
     match error {
         RuntimeError::Host(error) => host_hint(error),
         RuntimeError::Refused { refusal, .. } => Fix::from(refusal.fix()),
-        RuntimeError::Answer { .. } => Fix::from(REPLAN_HINT()),
+        RuntimeError::Answer { .. } => REPLAN_HINT(),
         RuntimeError::Value { .. } => fix!("fix the value in the spec"),
         RuntimeError::Template { .. } => fix!("fix the template, or remove it to use the built-in one"),
     }

@@ -1,7 +1,9 @@
 //! Compares the clusters in the state with those in the spec.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::OnceLock;
+
+use parking_lot::Mutex;
 
 use super::error::SessionError;
 use crate::backup::Repository;
@@ -62,16 +64,12 @@ impl Registry {
                 && baseline.is_at(cluster).unwrap_or(!self.declared.contains(name))
         };
         let Some((other, ..)) = stored.iter().find(is_same) else { return false };
-        self.claims().insert(cluster.name.clone(), other.clone());
+        self.claims.lock().insert(cluster.name.clone(), other.clone());
         true
     }
 
-    fn claims(&self) -> MutexGuard<'_, BTreeMap<ClusterName, ClusterName>> {
-        self.claims.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub fn claimed_by(&self, cluster: &ClusterName) -> Option<ClusterName> {
-        self.claims().get(cluster).cloned()
+        self.claims.lock().get(cluster).cloned()
     }
 
     /// Returns an undeclared cluster that had a member where this one has.
@@ -87,7 +85,7 @@ impl Registry {
     }
 
     pub fn warnings(&self) -> Vec<Diagnostic> {
-        let claims = self.claims().clone();
+        let claims = self.claims.lock().clone();
         let warning = |summary, detail| Diagnostic {
             severity: Severity::Warning,
             rule: SpecRule::Undeclared,

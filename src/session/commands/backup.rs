@@ -1,7 +1,6 @@
 //! On-demand backups. Each has its own plan, which is executed and journaled like any other.
 
-use std::sync::Mutex;
-
+use parking_lot::Mutex;
 use serde::Serialize;
 
 use super::change_log;
@@ -51,15 +50,13 @@ impl Session {
         }
         let taken = Mutex::new(None);
         let watch = |event: Event| {
-            if let Some(summary) = summary(&plan, &event)
-                && let Ok(mut taken) = taken.lock()
-            {
-                *taken = Some(summary);
+            if let Some(summary) = summary(&plan, &event) {
+                *taken.lock() = Some(summary);
             }
             events(event);
         };
         let ran = self.execute(&plan, &live, stop, &watch).await;
-        let taken = taken.into_inner().ok().flatten();
+        let taken = taken.into_inner();
         if !self.is_for_recorder
             && let Some(backup) = taken.as_ref()
             && let Some(client) = live.observation.clients.get(&backup.member)

@@ -1,6 +1,5 @@
 //! Settles the restart timers of earlier runs before anything is observed, so that none starts a member behind this run's back.
 
-use std::sync::PoisonError;
 use std::time::Duration;
 
 use super::connect::{HostLocks, Hosts};
@@ -57,7 +56,7 @@ impl Session {
                 await_health(cluster, member, host, options).await;
             }
             if let TimerState::Expired(report) = state {
-                self.timer_reports.lock().unwrap_or_else(PoisonError::into_inner).push(report);
+                self.timer_reports.lock().push(report);
             }
         }
         Ok(was_found)
@@ -65,7 +64,7 @@ impl Session {
 
     /// Reports once what the timers of earlier runs have done.
     pub(crate) fn report_timers(&self, events: Events<'_>) {
-        let reports = std::mem::take(&mut *self.timer_reports.lock().unwrap_or_else(PoisonError::into_inner));
+        let reports = std::mem::take(&mut *self.timer_reports.lock());
         for report in reports {
             events(Event::notice(report.to_string()));
         }

@@ -1,8 +1,9 @@
 //! Fetches and pins the releases that a plan needs.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
 use std::time::Instant;
+
+use parking_lot::Mutex;
 
 use super::images::FromImage;
 use crate::artifact::{ArtifactError, FETCH_STALL, Fetched, Found, Platform, Release, find};
@@ -101,7 +102,7 @@ pub(in crate::session) async fn obtain(
             let reported_mib = Mutex::new(0);
             let progress = |fetched: Fetched| {
                 // Report progress at most once per megabyte.
-                let Ok(mut reported_mib) = reported_mib.lock() else { return };
+                let mut reported_mib = reported_mib.lock();
                 if fetched.done.0 >> 20 > *reported_mib || Some(fetched.done) == fetched.total {
                     *reported_mib = fetched.done.0 >> 20;
                     let what = format!("etcd {version} for linux-{arch}");

@@ -1,7 +1,5 @@
 //! The drift baseline: the options and units that members had when the user last approved them.
 
-use std::sync::PoisonError;
-
 use super::records::changing_runs;
 use crate::drift::Baseline;
 use crate::facts::identity::IdentityRecord;
@@ -176,10 +174,10 @@ impl Session {
     }
 
     pub(in crate::session) fn observed_record(&self) -> Option<IdentityRecord> {
-        self.identified.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.identified.lock().clone()
     }
 
     pub(in crate::session) fn set_observed_record(&self, record: Option<IdentityRecord>) {
-        *self.identified.lock().unwrap_or_else(PoisonError::into_inner) = record;
+        *self.identified.lock() = record;
     }
 }

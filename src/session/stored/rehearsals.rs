@@ -44,7 +44,7 @@ impl Rehearsal {
     pub(crate) fn verdict(&self) -> RehearsalVerdict {
         let failed = self.phases.iter().find(|phase| phase.failure.is_some());
         RehearsalVerdict {
-            at: self.at.clone(),
+            at: self.at,
             from: self.from.clone(),
             to: self.to.clone(),
             failure: failed.map(|phase| FailedPhase { kind: phase.kind, versions: phase.versions.clone() }),

@@ -9,8 +9,9 @@ use crate::facts::settings::SettingsKind;
 use crate::formats::manifest::Manifest;
 use crate::knowledge::FlagState;
 use crate::settings::decide::{Context, Decision, Setting, decide};
-use crate::settings::from_variables::{self, variable};
+use crate::settings::from_variables::{self};
 use crate::settings::{command_line, unit};
+use crate::units::option_variable;
 
 /// A word of a command line, and its origin.
 struct CommandWord {
@@ -35,7 +36,7 @@ impl Rewriter<'_> {
         // If the command cannot be edited, the variables that it uses are refused later.
         let (settings, decisions) = self.decide_arguments();
         let changes = |name: &str| {
-            self.variable(&variable(name)).is_some()
+            self.variable(&option_variable(name)).is_some()
                 && settings
                     .iter()
                     .zip(&decisions)

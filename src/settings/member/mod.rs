@@ -16,9 +16,8 @@ use crate::formats::options::Sources;
 use crate::knowledge::{ConfigRule, ConfigRuleKind, FlagState, Knowledge};
 use crate::settings::container::ContainerFile;
 use crate::settings::decide::{Decision, Setting, by_live_names};
-use crate::settings::from_variables::variable;
 use crate::settings::{command_line, config_file, drop_in, probes};
-use crate::units::Version;
+use crate::units::{Version, option_variable};
 
 /// The result of rewriting a member's settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -80,7 +79,7 @@ pub fn rewrite(
     for (name, value) in wanted.set.iter().chain(&declared) {
         // A replacement of another option also counts as set.
         let is_argument = command_line::settings(&args, false, knowledge).iter().any(|setting| setting.name == *name);
-        let is_variable = environment.iter().any(|(set, value)| *set == variable(name) && !value.is_empty());
+        let is_variable = environment.iter().any(|(set, value)| *set == option_variable(name) && !value.is_empty());
         let is_set = match in_file(&entries) {
             Some(options) => options.iter().any(|set| set.effective && set.name == *name),
             None => facts.option(name).is_some() || (facts.config_file.is_none() && (is_argument || is_variable)),

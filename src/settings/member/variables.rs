@@ -8,9 +8,9 @@ use crate::facts::inventory::{OptionFact, OptionSource};
 use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::settings::decide::{Context, Decision, Setting, decide};
 use crate::settings::environment::{Changes, Variable};
-use crate::settings::from_variables::{self, variable};
+use crate::settings::from_variables::{self};
 use crate::settings::{command_line, drop_in, environment, unit, unit_variables};
-use crate::units::Version;
+use crate::units::{Version, option_variable};
 
 const NOT_READ: &str =
     "it is set in a file that quorate does not read in full (the file contains a secret, or unrelated variables)";
@@ -24,13 +24,13 @@ impl Rewriter<'_> {
     pub(super) fn environment(&mut self, runs: Option<&Version>, args: &[String]) -> Vec<(String, String)> {
         let all = self.facts.options.iter().filter(|option| option.source == OptionSource::Environment);
         let mut after: Vec<(String, String)> =
-            all.clone().map(|option| (variable(&option.name), option.value.clone())).collect();
+            all.clone().map(|option| (option_variable(&option.name), option.value.clone())).collect();
         let (effective, hidden): (Vec<&OptionFact>, Vec<_>) =
             all.partition(|option| option.effective || self.freed.contains(&option.name));
         // If the value differs from the member's, a file that was not read in full sets the variable again.
         let is_effective = |option: &OptionFact, set: &Variable| set.value == option.value || set.value.contains('%');
         let assignment = |option: &&OptionFact| {
-            self.variable(&variable(&option.name)).filter(|(_, variable)| is_effective(option, variable))
+            self.variable(&option_variable(&option.name)).filter(|(_, variable)| is_effective(option, variable))
         };
         let setting =
             |option: &&OptionFact| Setting { name: option.name.clone(), value: option.value.clone(), effective: true };
@@ -71,8 +71,8 @@ impl Rewriter<'_> {
         self.record_unrewritable(&settings, &decisions, &|_| OptionSource::Environment);
         for (setting, decision) in settings.iter().zip(decisions) {
             if let Decision::Becomes(new) = decision {
-                after.retain(|(name, _)| *name != variable(&setting.name));
-                after.extend(new.into_iter().map(|(name, value)| (variable(&name), value)));
+                after.retain(|(name, _)| *name != option_variable(&setting.name));
+                after.extend(new.into_iter().map(|(name, value)| (option_variable(&name), value)));
             }
         }
         after
@@ -82,7 +82,10 @@ impl Rewriter<'_> {
     fn edit_environment(&mut self, settings: &[Setting], decisions: &mut [Decision]) {
         let replacement = |(setting, decision): (&Setting, &Decision)| {
             let Decision::Becomes(new) = decision else { return None };
-            Some((variable(&setting.name), new.iter().map(|(name, value)| (variable(name), value.clone())).collect()))
+            Some((
+                option_variable(&setting.name),
+                new.iter().map(|(name, value)| (option_variable(name), value.clone())).collect(),
+            ))
         };
         let replacements = settings.iter().zip(decisions.iter()).filter_map(replacement).collect_map();
         if let Err(why) = self.replace_variables(&replacements) {
@@ -105,7 +108,7 @@ impl Rewriter<'_> {
         if self.facts.config_file.is_some() {
             return false;
         }
-        let name = variable(option);
+        let name = option_variable(option);
         let value = value.to_owned();
         if let Some((_, empty)) = environment.iter_mut().find(|(set, _)| *set == name) {
             let replacement = Replacements::from([(name.clone(), vec![(name.clone(), value.clone())])]);

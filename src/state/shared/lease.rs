@@ -4,8 +4,9 @@
 //! by the store's clock. The holder needs no clock: it knows that it has the lock whenever a renewal succeeds. Releasing
 //! overwrites the object, because not every store has a conditional delete.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
+use std::sync::{Arc, Weak, mpsc};
 
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
 use crate::state::holder::pid_scope;
@@ -78,14 +79,10 @@ impl Lease {
     pub fn renew(&self) -> Result<(), StateError> {
         // Each attempt has new content. Repeating one that was stored would extend the lock without changing its ETag,
         // so a run that had just seen it expire could still take it.
-        self.replace(&mut self.written(), |record| {
+        self.replace(&mut self.written.lock(), |record| {
             record.renewals += 1;
             record.bytes()
         })
-    }
-
-    fn written(&self) -> MutexGuard<'_, Written> {
-        self.written.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn replace(&self, written: &mut Written, content: fn(&mut LeaseRecord) -> Vec<u8>) -> Result<(), StateError> {
@@ -146,7 +143,7 @@ impl Held {
 
 impl HeldLock for Held {
     fn record(&self, holder: &Holder) -> Result<(), StateError> {
-        self.lease.written().record.holder = holder.clone();
+        self.lease.written.lock().record.holder = holder.clone();
         self.lease.renew()
     }
 
@@ -157,7 +154,7 @@ impl HeldLock for Held {
 
 impl Drop for Held {
     fn drop(&mut self) {
-        let mut written = self.lease.written();
+        let mut written = self.lease.written.lock();
         if let Err(error) = self.lease.replace(&mut written, |_| RELEASED.to_vec()) {
             tracing::debug!(%error, "cannot release the lock, so it will expire");
         }

@@ -9,10 +9,11 @@ mod lease;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 pub(super) use journal::SharedJournal;
 use lease::Lease;
+use parking_lot::Mutex;
 
 use crate::erased::CollectMap as _;
 use crate::journal::Entry;
@@ -63,16 +64,12 @@ impl SharedStore {
         Self { bucket, lock_ttl: shared.lock_ttl, local, cluster: None, known: Mutex::default() }
     }
 
-    fn known(&self) -> MutexGuard<'_, Known> {
-        self.known.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Returns `None` if the run does not exist.
     fn indexed(&self, id: &str) -> Result<Option<Option<RunHead>>, StateError> {
-        if !self.known().heads.contains_key(id) {
+        if !self.known.lock().heads.contains_key(id) {
             self.run_ids()?;
         }
-        Ok(self.known().heads.get(id).cloned())
+        Ok(self.known.lock().heads.get(id).cloned())
     }
 
     fn check_exists(&self, id: &str) -> Result<(), StateError> {
@@ -87,7 +84,7 @@ impl SharedStore {
         };
         let name = key.strip_prefix(RUNS).and_then(|rest| rest.rsplit('/').next());
         if matches!(name, Some(PLAN | COMMAND)) || (name == Some(JOURNAL) && has_ended()) {
-            self.known().objects.insert(key.to_owned(), bytes.to_vec());
+            self.known.lock().objects.insert(key.to_owned(), bytes.to_vec());
         }
     }
 
@@ -96,7 +93,7 @@ impl SharedStore {
     }
 
     fn shared_journal(&self, id: &str) -> SharedJournal {
-        SharedJournal::new(self.bucket.clone(), run_key(id, JOURNAL), self.known().lease.clone())
+        SharedJournal::new(self.bucket.clone(), run_key(id, JOURNAL), self.known.lock().lease.clone())
     }
 }
 
@@ -118,19 +115,19 @@ impl StateStore for SharedStore {
     }
 
     fn get(&self, key: &str, max: u64) -> Result<Option<Vec<u8>>, StateError> {
-        if let Some(bytes) = self.known().objects.get(key) {
+        if let Some(bytes) = self.known.lock().objects.get(key) {
             return Ok(Some(bytes.clone()));
         }
         Ok(self.bucket.get(key, max)?.map(|object| object.bytes).inspect(|bytes| self.remember_if_final(key, bytes)))
     }
 
     fn put(&self, key: &str, bytes: &[u8]) -> Result<(), StateError> {
-        self.known().objects.remove(key);
+        self.known.lock().objects.remove(key);
         Ok(self.bucket.put(key, bytes.to_vec())?)
     }
 
     fn delete(&self, key: &str) -> Result<(), StateError> {
-        self.known().objects.remove(key);
+        self.known.lock().objects.remove(key);
         Ok(self.bucket.delete(key)?)
     }
 
@@ -143,9 +140,9 @@ impl StateStore for SharedStore {
     }
 
     fn read_baseline(&self, key: &str) -> Vec<u8> {
-        self.known().baselines.remove(key);
+        self.known.lock().baselines.remove(key);
         let Ok(found) = self.bucket.get(key, MAX_CACHE_FILE_BYTES) else { return Vec::new() };
-        self.known().baselines.insert(key.to_owned(), found.as_ref().map(|object| object.etag.clone()));
+        self.known.lock().baselines.insert(key.to_owned(), found.as_ref().map(|object| object.etag.clone()));
         if let Some(object) = found {
             return object.bytes;
         }
@@ -160,9 +157,9 @@ impl StateStore for SharedStore {
     /// Replaces only what was last read. Otherwise a failed read would make the members look new, and their current
     /// options would become the baseline.
     fn write_baseline(&self, key: &str, bytes: &[u8]) {
-        let Some(read) = self.known().baselines.remove(key) else { return };
+        let Some(read) = self.known.lock().baselines.remove(key) else { return };
         match self.bucket.put_if(key, bytes.to_vec(), read.as_ref()) {
-            Ok(Some(etag)) => drop(self.known().baselines.insert(key.to_owned(), Some(etag))),
+            Ok(Some(etag)) => drop(self.known.lock().baselines.insert(key.to_owned(), Some(etag))),
             Ok(None) => {}
             Err(error) => tracing::debug!(%error, "cannot write a baseline"),
         }
@@ -172,7 +169,7 @@ impl StateStore for SharedStore {
         let folder = self.cluster.as_ref().map_or_else(|| INDEX.to_owned(), |cluster| format!("{INDEX}/{cluster}"));
         let heads: BTreeMap<_, _> = self.list(&folder)?.iter().filter_map(|key| parse_index_key(key)).collect_map();
         let ids = heads.keys().cloned().collect();
-        self.known().heads = heads;
+        self.known.lock().heads = heads;
         Ok(ids)
     }
 
@@ -264,7 +261,7 @@ impl StateStore for SharedStore {
         };
         let now = conditions::check(&self.bucket)?;
         let (held, left_by) = lease::take(&self.bucket, cluster, &holder, self.lock_ttl, now)?;
-        self.known().lease = held.lease();
+        self.known.lock().lease = held.lease();
         Ok(StateLock { held: Box::new(held), holder, left_by })
     }
 

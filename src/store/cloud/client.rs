@@ -3,10 +3,11 @@
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError, mpsc};
+use std::sync::{Arc, OnceLock, mpsc};
 use std::time::{Duration, Instant};
 
 use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
 
 use super::conditional::ETagForm;
 use super::error::{Cause, StoreError};
@@ -41,7 +42,7 @@ impl Client {
     pub fn shared(location: &StoreLocation) -> Result<Self, Cause> {
         static CLIENTS: Mutex<BTreeMap<StoreLocation, Client>> = Mutex::new(BTreeMap::new());
         let bucket = location.root();
-        let mut clients = CLIENTS.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut clients = CLIENTS.lock();
         if let Some(client) = clients.get(&bucket) {
             return Ok(client.clone());
         }
@@ -75,7 +76,7 @@ impl Client {
         timeout: Duration,
         request: BoxFuture<'static, AnyResult>,
     ) -> Result<mpsc::Receiver<AnyResult>, Cause> {
-        let outage = self.outage.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let outage = self.outage.lock().clone();
         if let Some((_, cause)) = outage.filter(|(at, _)| at.elapsed() < OUTAGE_MEMORY) {
             return Err(cause);
         }
@@ -87,7 +88,7 @@ impl Client {
                 Err(cause) => Err(cause),
             };
             if let Err(cause @ (Cause::Unavailable { .. } | Cause::NoCredentials { .. })) = &done {
-                *client.outage.lock().unwrap_or_else(PoisonError::into_inner) = Some((Instant::now(), cause.clone()));
+                *client.outage.lock() = Some((Instant::now(), cause.clone()));
             }
             // The caller may no longer want the result.
             let _ = sender.send(done);

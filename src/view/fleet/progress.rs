@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use crate::units::{ClusterName, Timestamp};
 use crate::view::ProgressFormat;
@@ -35,18 +37,14 @@ impl FleetProgress {
         Self(Arc::new(Mutex::new(Display { format, out, err, area, total, done: 0, bad: 0, active })))
     }
 
-    fn display(&self) -> MutexGuard<'_, Display> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(crate) fn start(&self, cluster: &ClusterName) {
-        let mut display = self.display();
+        let mut display = self.0.lock();
         display.active.insert(cluster.clone());
         display.draw("");
     }
 
     pub(crate) fn finish(&self, row: &Row) {
-        let mut display = self.display();
+        let mut display = self.0.lock();
         display.active.remove(&row.cluster);
         display.done += 1;
         display.bad += usize::from(row.outcome.tone() == Tone::Bad);
@@ -81,7 +79,7 @@ impl Display {
 
 impl Write for FleetProgress {
     fn write(&mut self, text: &[u8]) -> io::Result<usize> {
-        self.display().draw(&String::from_utf8_lossy(text));
+        self.0.lock().draw(&String::from_utf8_lossy(text));
         Ok(text.len())
     }
 

@@ -14,10 +14,9 @@ use crate::view::health::causes::{write_causes, write_cures};
 use crate::view::health::drift::write_findings;
 use crate::view::health::status::{self, members_up};
 use crate::view::output::Output;
-use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::page::{LABEL, Page, Style, Tone, cell};
 use crate::view::terminal::words::{count, format_duration, grouped};
 
-const LABEL: usize = 10;
 /// The rows of each table of prefixes or keys.
 const MAX_ROWS: usize = 5;
 

@@ -14,11 +14,9 @@ use crate::view::fleet::{self, Row};
 use crate::view::health::causes::write_causes;
 use crate::view::health::exposure;
 use crate::view::output::Output;
-use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::page::{LABEL, Page, Style, Tone, cell};
 use crate::view::terminal::words;
 use crate::view::terminal::words::count;
-
-const LABEL: usize = 10;
 
 pub fn drift_json(drift: &Drift) -> Value {
     Output::Drift { count: drift.findings.len(), drift }.to_value()

@@ -12,10 +12,8 @@ use crate::units::escape::escape;
 use crate::view::health::causes::write_causes;
 use crate::view::health::drift::{by_reason, unknown_count, write_findings};
 use crate::view::output::Output;
-use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::page::{LABEL, Page, Style, Tone, cell};
 use crate::view::terminal::words::{count, grouped};
-
-const LABEL: usize = 10;
 
 pub fn status_json(status: &Status) -> Value {
     Output::Status { well: status.is_healthy(), status }.to_value()
@@ -39,21 +37,21 @@ fn render(status: &Status, verbose: bool, style: Style) -> String {
     page.blank();
     write_table(&mut page, status);
     page.blank();
-    write_row(&mut page, "quorum", &quorum(status));
+    page.fact("quorum", &quorum(status));
     if verbose || status.causes.is_empty() {
-        write_row(&mut page, "version", &versions(status));
-        write_row(&mut page, "revision", &status.revision.map(|revision| grouped(revision.0)).unwrap_or_default());
+        page.fact("version", &versions(status));
+        page.fact("revision", &status.revision.map(|revision| grouped(revision.0)).unwrap_or_default());
     }
     for hold in &status.holds {
-        write_row(&mut page, if hold.is_pause() { "paused" } else { "reserved" }, &hold.to_string());
+        page.fact(if hold.is_pause() { "paused" } else { "reserved" }, &hold.to_string());
     }
     // A cause already says why the checks that depend on it are unknown.
     if verbose || status.causes.is_empty() {
-        by_reason(status.unknown.iter()).iter().for_each(|line| write_row(&mut page, "unknown", line));
+        by_reason(status.unknown.iter()).iter().for_each(|line| page.fact("unknown", line));
     }
     if verbose {
-        write_row(&mut page, "identity", &status.identity.map(|identity| identity.to_string()).unwrap_or_default());
-        write_row(&mut page, "checked", &status.looked_at.whole_second().to_string());
+        page.fact("identity", &status.identity.map(|identity| identity.to_string()).unwrap_or_default());
+        page.fact("checked", &status.looked_at.whole_second().to_string());
     }
     for member in &status.members {
         if verbose {
@@ -71,12 +69,6 @@ fn render(status: &Status, verbose: bool, style: Style) -> String {
         write_findings(&mut page, findings, &status.causes);
     }
     page.finish()
-}
-
-fn write_row(page: &mut Page, label: &str, text: &str) {
-    if !text.is_empty() {
-        page.row(2, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, text);
-    }
 }
 
 /// `3 of 3 members up, leader m2`.
@@ -291,12 +283,12 @@ fn write_member(page: &mut Page, member: &MemberStatus) {
     };
     page.blank();
     page.text(0, Tone::Name, member.name.as_str());
-    write_row(page, "problem", member.unwell.as_deref().unwrap_or_default());
-    write_row(page, "host", &host);
-    write_row(page, "clients", &member.client_urls.join(", "));
-    write_row(page, "raft", &raft(member));
-    write_row(page, "data", &data(member));
-    write_row(page, "process", &process(member));
+    page.fact("problem", member.unwell.as_deref().unwrap_or_default());
+    page.fact("host", &host);
+    page.fact("clients", &member.client_urls.join(", "));
+    page.fact("raft", &raft(member));
+    page.fact("data", &data(member));
+    page.fact("process", &process(member));
 }
 
 fn raft(member: &MemberStatus) -> String {

@@ -4,10 +4,9 @@ use crate::knowledge::RestoreMeans;
 use crate::plan::model::{Plan, Proof, RestoreAction, RestoreMember, RestoreSource};
 use crate::units::MemberName;
 use crate::view::plans::phrases::joined;
-use crate::view::terminal::page::{Page, Tone, cell};
+use crate::view::terminal::page::{LABEL, Page, Tone, cell};
 use crate::view::terminal::words::{count, grouped};
 
-const LABEL: usize = 10;
 /// Placeholder for the run ID, which is not known at plan time.
 pub(super) const RUN_ID_PLACEHOLDER: &str = "RUN";
 

@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::execute::event::MemberStrip;
 use crate::execute::interfaces::availability::{Answers, Measured, Strip};
 use crate::plan::model::{Plan, StepId};
+use crate::session::frontend::Completed;
 use crate::spec::model::Probe;
 use crate::units::escape::escape;
 use crate::units::{MemberName, Span};
@@ -96,17 +97,10 @@ pub(in crate::view) fn stall_too_long(step: Option<StepId>, stalled_ms: u64, bou
     )
 }
 
-/// The completed rungs of a multi-version upgrade, and how long they took.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct CompletedRungs {
-    pub rungs: usize,
-    pub took: Duration,
-}
-
 /// The estimates of the current run and of the later rungs.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Expected {
-    pub(in crate::view) before: CompletedRungs,
+    pub(in crate::view) before: Completed,
     run: Span,
     rungs_after: usize,
     after: Span,
@@ -116,7 +110,7 @@ impl Expected {
     pub(in crate::view) fn new(plan: &Plan) -> Self {
         let after = plan.later.iter().map(|later| later.estimate.duration()).sum::<Duration>();
         Self {
-            before: CompletedRungs::default(),
+            before: Completed::default(),
             run: plan.summary.estimate,
             rungs_after: plan.later.len(),
             after: Span::from(after),
@@ -265,10 +259,10 @@ mod tests {
             let expected = Expected { before, run: Span::from_secs(40), rungs_after, after: Span::from_secs(120) };
             time_line(Duration::from_millis(12_900), &expected, Style::plain(80))
         };
-        assert_eq!(line(CompletedRungs::default(), 0), "12 s of about 40 s");
-        let first = line(CompletedRungs::default(), 2);
+        assert_eq!(line(Completed::default(), 0), "12 s of about 40 s");
+        let first = line(Completed::default(), 2);
         assert_eq!(first, "12 s of about 2 min 40 s; stage 1 of 3: 12 s of about 40 s");
-        let third = line(CompletedRungs { rungs: 2, took: Duration::from_secs(200) }, 1);
+        let third = line(Completed { rungs: 2, took: Duration::from_secs(200) }, 1);
         assert_eq!(third, "3 min 32 s of about 6 min; stage 3 of 4: 12 s of about 40 s");
     }
 }

@@ -1,16 +1,18 @@
 //! The live view: one redrawn line for each activity and each member, below the finished lines.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
+use parking_lot::Mutex;
 
 use crate::execute::event::MemberStrip;
+use crate::session::frontend::Completed;
 use crate::units::MemberName;
 use crate::units::escape::escape;
-use crate::view::progress::availability::{CompletedRungs, Expected, member_line, short_name, time_line};
+use crate::view::progress::availability::{Expected, member_line, short_name, time_line};
 use crate::view::progress::members::MemberState;
 use crate::view::progress::narrate::{ActivityId, ProgressLine};
 use crate::view::terminal::area::{Area, Size};
@@ -37,7 +39,7 @@ impl Live {
     /// Redraws on a background thread until it is dropped or cleared.
     pub(crate) fn on_stdout(style: Style, output: Output, expected: Option<Expected>) -> Self {
         let live = Self::on(style, output, Box::new(Size::of_stdout));
-        live.drawn().expected = expected.map(|expected| (Instant::now(), expected));
+        live.drawn.lock().expected = expected.map(|expected| (Instant::now(), expected));
         let drawn = Arc::downgrade(&live.drawn);
         // If the thread cannot start, the view is redrawn only when a line is printed. The run is not affected.
         let _ = thread::Builder::new().name("live lines".to_owned()).spawn(move || redraw(&drawn));
@@ -64,19 +66,14 @@ impl Live {
     }
 
     /// Marks the run as a rung of a multi-version upgrade that has completed `completed` so far.
-    pub fn set_completed_rungs(&self, completed: CompletedRungs) {
-        if let Some((_, expected)) = &mut self.drawn().expected {
+    pub fn set_completed_rungs(&self, completed: Completed) {
+        if let Some((_, expected)) = &mut self.drawn.lock().expected {
             expected.before = completed;
         }
     }
 
-    fn drawn(&self) -> MutexGuard<'_, Display> {
-        // After a panic, the worst result is an odd frame.
-        self.drawn.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub fn show(&self, progress_line: &ProgressLine) {
-        let mut drawn = self.drawn();
+        let mut drawn = self.drawn.lock();
         match progress_line {
             ProgressLine::Finished { tone, text, below } => {
                 // The terminal wraps long lines, so that they copy as one line and reflow on resize.
@@ -98,21 +95,21 @@ impl Live {
 
     /// Shows how each member responds to the availability probe. An empty list removes that.
     pub fn show_responses(&self, members: &[MemberStrip]) {
-        let mut drawn = self.drawn();
+        let mut drawn = self.drawn.lock();
         drawn.responses = members.to_vec();
         drawn.is_current = false;
     }
 
     /// Shows each member's state.
     pub fn show_states(&self, states: &BTreeMap<MemberName, MemberState>) {
-        let mut drawn = self.drawn();
+        let mut drawn = self.drawn.lock();
         drawn.states = states.clone();
         drawn.is_current = false;
     }
 
     /// Removes the live lines. Finished lines stay.
     pub fn clear(&self) {
-        let mut drawn = self.drawn();
+        let mut drawn = self.drawn.lock();
         drawn.remove(|_| true);
         drawn.responses.clear();
         drawn.states.clear();
@@ -122,7 +119,7 @@ impl Live {
 
     /// The style for the terminal's current width.
     pub fn style(&self) -> Style {
-        let drawn = self.drawn();
+        let drawn = self.drawn.lock();
         drawn.style_for((drawn.size)())
     }
 }
@@ -138,7 +135,7 @@ fn redraw(drawn: &Weak<Mutex<Display>>) {
     loop {
         thread::sleep(REDRAW);
         let Some(drawn) = drawn.upgrade() else { return };
-        drawn.lock().unwrap_or_else(PoisonError::into_inner).tick();
+        drawn.lock().tick();
     }
 }
 
@@ -286,28 +283,28 @@ mod tests {
 
         fn live(&self) -> Live {
             let known = self.clone();
-            let size = move || known.0.lock().unwrap().1.unwrap_or(USUAL);
+            let size = move || known.0.lock().1.unwrap_or(USUAL);
             Live::on(Style::plain(80), Output::to(self.clone()), Box::new(size))
         }
 
         fn text(&self) -> String {
-            self.0.lock().unwrap().0.text()
+            self.0.lock().0.text()
         }
 
         fn resize(&self, size: Size) {
-            let mut terminal = self.0.lock().unwrap();
+            let mut terminal = self.0.lock();
             terminal.0.resize(size);
             terminal.1 = Some(size);
         }
 
         fn disconnect(&self) {
-            self.0.lock().unwrap().1 = None;
+            self.0.lock().1 = None;
         }
     }
 
     impl Write for Terminal {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            let mut terminal = self.0.lock().unwrap();
+            let mut terminal = self.0.lock();
             if terminal.1.is_none() {
                 return Err(io::ErrorKind::BrokenPipe.into());
             }
@@ -321,7 +318,7 @@ mod tests {
     }
 
     fn tick(live: &Live) {
-        live.drawn().tick();
+        live.drawn.lock().tick();
     }
 
     fn show_all(live: &Live, run: (Vec<crate::execute::event::Event>, crate::journal::Ending)) {

@@ -2,18 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 use crate::execute::event::Event;
 use crate::journal::{Ending, Entry, Line};
 use crate::plan::model::{Plan, StepId};
+use crate::session::frontend::Completed;
 use crate::units::escape::escape;
 use crate::units::{Bytes, ClusterName, Timestamp};
 use crate::view::again::Again;
 use crate::view::json::json_line;
 use crate::view::output;
-use crate::view::progress::availability::{CompletedRungs, Expected, answers_sentence};
+use crate::view::progress::availability::{Expected, answers_sentence};
 use crate::view::progress::brief::Brief;
 use crate::view::progress::live::Live;
 use crate::view::progress::members::Members;
@@ -148,26 +150,21 @@ impl Reporter {
     /// With `verbose`, reports every operation instead of one line for each step.
     pub(crate) fn verbose(self, verbose: bool) -> Self {
         if verbose {
-            self.inner().brief = None;
+            self.inner.lock().brief = None;
         }
         self
     }
 
     /// Marks the run as a rung of a multi-version upgrade that has completed `completed` so far.
-    pub fn set_completed_rungs(&self, completed: CompletedRungs) {
-        if let Sink::Live(live) = &self.inner().sink {
+    pub fn set_completed_rungs(&self, completed: Completed) {
+        if let Sink::Live(live) = &self.inner.lock().sink {
             live.set_completed_rungs(completed);
         }
     }
 
-    fn inner(&self) -> MutexGuard<'_, Inner> {
-        // A panic while drawing must not stop the run. At worst, the next frame looks odd.
-        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub fn event(&self, event: &Event) {
         let elapsed = (self.clock.elapsed)();
-        let mut guard = self.inner();
+        let mut guard = self.inner.lock();
         let Inner { narrator, summary, members, brief, printed_at, sink } = &mut *guard;
         if let Some(summary) = summary {
             summary.add(event);
@@ -221,7 +218,7 @@ impl Reporter {
         write_report: impl FnOnce(&RunSummary) -> Option<PathBuf>,
     ) -> Option<RunSummary> {
         self.close();
-        let mut guard = self.inner();
+        let mut guard = self.inner.lock();
         let Inner { summary, sink, brief, .. } = &mut *guard;
         let summary = summary.as_mut()?;
         summary.end(ending, (self.clock.elapsed)());
@@ -243,7 +240,7 @@ impl Reporter {
 
     /// Clears the live lines, for example before an error is shown.
     pub fn close(&self) {
-        if let Sink::Live(live) = &self.inner().sink {
+        if let Sink::Live(live) = &self.inner.lock().sink {
             live.clear();
         }
     }

@@ -18,7 +18,7 @@ use crate::view::plans::phrases::{effect, effect_name};
 use crate::view::progress::availability::{answers_sentence, stall_sentence};
 use crate::view::progress::drill::DrillFigures;
 use crate::view::progress::logs;
-use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::page::{LABEL, Page, Style, Tone, cell};
 use crate::view::terminal::words::{checks, count, format_duration, grouped, milliseconds};
 
 /// A run that has ended or is in progress.
@@ -298,8 +298,6 @@ impl RunSummary {
     }
 }
 
-pub(super) const LABEL: usize = 10;
-
 /// `report` is the path of the run's HTML report.
 pub(in crate::view) fn summary_text(
     summary: &RunSummary,
@@ -571,7 +569,7 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
             match &summary.still_declared {
                 _ if !summary.not_back.is_empty() => {
                     let rollback = summary.again.as_command("rollback").invocation();
-                    let left = listed(&summary.not_back.iter().map(MemberName::as_str).collect::<Vec<_>>());
+                    let left = listed(summary.not_back.iter().map(MemberName::as_str).collect::<Vec<_>>());
                     row(page, "continue", fix!("run ", rollback, " to roll back {left} too"));
                 }
                 Some(declared) if summary.kind().rolls_back() => {

@@ -2,9 +2,10 @@
 //! rows of each frame are collected, and [`crate::view::terminal::area`] places them.
 
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use indicatif::TermLike;
+use parking_lot::Mutex;
 
 /// Large enough that nothing is dropped here. The area truncates to the real terminal's size.
 const COLUMNS: u16 = 1024;
@@ -28,11 +29,7 @@ struct Drawing {
 impl Canvas {
     /// Returns the bars of the last completed frame.
     pub(in crate::view) fn rows(&self) -> Vec<String> {
-        self.drawing().rows.clone()
-    }
-
-    fn drawing(&self) -> MutexGuard<'_, Drawing> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().rows.clone()
     }
 }
 
@@ -62,14 +59,14 @@ impl TermLike for Canvas {
     }
 
     fn write_line(&self, text: &str) -> io::Result<()> {
-        let mut drawing = self.drawing();
+        let mut drawing = self.0.lock();
         drawing.text.push_str(text);
         drawing.text.push('\n');
         Ok(())
     }
 
     fn write_str(&self, text: &str) -> io::Result<()> {
-        self.drawing().text.push_str(text);
+        self.0.lock().text.push_str(text);
         Ok(())
     }
 
@@ -79,7 +76,7 @@ impl TermLike for Canvas {
 
     /// Indicatif draws every frame in full, and ends it with a flush.
     fn flush(&self) -> io::Result<()> {
-        let mut drawing = self.drawing();
+        let mut drawing = self.0.lock();
         let text = std::mem::take(&mut drawing.text);
         drawing.rows = text.split(BAR).skip(1).map(|row| row.trim_end().to_owned()).collect();
         Ok(())

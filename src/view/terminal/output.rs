@@ -3,7 +3,9 @@
 use std::fs::File;
 use std::io::{IsTerminal as _, Write};
 use std::os::fd::AsFd as _;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
 
 use crate::view::terminal::area::ERASE_BELOW;
 use crate::view::terminal::page::{Color, NARROWEST, Style, USUAL_WIDTH, WIDEST};
@@ -42,7 +44,7 @@ impl Output {
     /// Writes the text in one piece, so that output from different threads never interleaves.
     pub fn write(&self, text: &str) {
         // The stream is still usable after another writer panics.
-        let mut sink = self.sink.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut sink = self.sink.lock();
         if let Sink::Open(stream) = &mut *sink
             && let Err(error) = stream.write_all(text.as_bytes()).and_then(|()| stream.flush())
         {
@@ -53,12 +55,12 @@ impl Output {
     /// Returns whether a write has failed.
     #[cfg(test)]
     pub fn is_closed(&self) -> bool {
-        matches!(&*self.sink.lock().unwrap_or_else(PoisonError::into_inner), Sink::Closed(_))
+        matches!(&*self.sink.lock(), Sink::Closed(_))
     }
 
     /// Returns the error that truncated the output. A closed pipe does not count, because the reader wanted no more.
     pub fn failure(&self) -> Option<String> {
-        match &*self.sink.lock().unwrap_or_else(PoisonError::into_inner) {
+        match &*self.sink.lock() {
             Sink::Closed(error) if error.kind() != std::io::ErrorKind::BrokenPipe => Some(error.to_string()),
             Sink::Closed(_) | Sink::Open(_) => None,
         }
@@ -135,7 +137,7 @@ mod tests {
 
     impl Write for Broken {
         fn write(&mut self, _: &[u8]) -> std::io::Result<usize> {
-            *self.0.lock().unwrap() += 1;
+            *self.0.lock() += 1;
             Err(std::io::ErrorKind::BrokenPipe.into())
         }
 
@@ -153,7 +155,7 @@ mod tests {
             output.write("line\n");
         }
         assert!(output.is_closed());
-        assert_eq!(*attempts.lock().unwrap(), 1);
+        assert_eq!(*attempts.lock(), 1);
     }
 
     fn decided(columns: Option<usize>, wanted: Option<Color>, env: &[(&str, &str)]) -> (usize, Color, TerminalKind) {

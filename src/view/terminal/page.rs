@@ -6,6 +6,8 @@ use crate::units::Fix;
 use crate::units::escape::{escape, escape_lines};
 use crate::view::suggested::{self, Line};
 
+/// The width of the labels on a page of facts.
+pub const LABEL: usize = 10;
 /// The minimum layout width. A narrower terminal wraps the lines itself.
 pub const NARROWEST: usize = 40;
 /// The maximum layout width, because wider lines are hard to read.
@@ -144,6 +146,13 @@ impl Page {
     /// Adds a paragraph.
     pub fn text(&mut self, indent: usize, tone: Tone, text: &str) {
         self.row(indent, &[], tone, text);
+    }
+
+    /// Adds a row with a faint label, unless there is no text.
+    pub fn fact(&mut self, label: &str, text: &str) {
+        if !text.is_empty() {
+            self.row(2, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, text);
+        }
     }
 
     /// Adds labels with a hanging paragraph beside them, or below them if there is not enough space.

@@ -159,7 +159,7 @@ mod tests {
     #[test]
     fn lists_are_sentences() {
         assert_eq!(listed([""; 0]), "none");
-        assert_eq!(listed(&["m1"]), "m1");
-        assert_eq!(listed(&["m1", "m2", "m3"]), "m1, m2 and m3");
+        assert_eq!(listed(["m1"]), "m1");
+        assert_eq!(listed(["m1", "m2", "m3"]), "m1, m2 and m3");
     }
 }

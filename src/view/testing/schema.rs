@@ -1,8 +1,8 @@
 //! Validates JSON against the schemas in docs/reference/schema.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
 
+use parking_lot::Mutex;
 use serde_json::Value;
 
 pub struct Schema(boon::Schemas, boon::SchemaIndex);
@@ -33,6 +33,6 @@ pub fn violation_of(value: &Value) -> Option<String> {
 
 pub fn violation_by(name: &str, value: &Value) -> Option<String> {
     static COMPILED: Mutex<BTreeMap<String, Schema>> = Mutex::new(BTreeMap::new());
-    let mut compiled = COMPILED.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut compiled = COMPILED.lock();
     compiled.entry(name.to_owned()).or_insert_with(|| Schema::compile(Schema::read(name))).violation(value)
 }

@@ -29,9 +29,6 @@ pub(super) struct ExportArgs {
     /// The branch to read, if the cluster has forked and no member shows which one is meant.
     #[arg(long, value_name = "ID")]
     branch: Option<BranchId>,
-    /// A file with a private age key that decrypts the backup. Can be repeated.
-    #[arg(long, value_name = "FILE")]
-    age_key: Vec<PathBuf>,
     #[command(flatten)]
     trust: TrustOptions,
     #[command(flatten)]
@@ -58,7 +55,7 @@ impl Command for ExportArgs {
 
 fn run(args: &ExportArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
-    session.identity_files = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
+    session.identity_files = args.trust.key_files();
     session.allows_unsigned = args.trust.allow_unsigned;
     session.chosen_branch = args.branch;
     let files = args.files.as_deref().map(specs::expand_home);

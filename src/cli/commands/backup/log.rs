@@ -1,7 +1,5 @@
 //! `quorate backup log`: lists the revisions that changed some keys.
 
-use std::path::PathBuf;
-
 use clap::Args;
 
 use crate::backup::log::Search;
@@ -13,7 +11,7 @@ use crate::cli::failure::{Failure, session_failure};
 use crate::cli::keys::KeyOptions;
 use crate::cli::session::runtime;
 use crate::cli::source::TrustOptions;
-use crate::cli::{again, session, specs};
+use crate::cli::{again, session};
 use crate::view::ProgressFormat;
 use crate::view::records::change_log::{found_json, found_text, incomplete_text};
 
@@ -31,9 +29,6 @@ pub(super) struct LogArgs {
     /// Read the cluster's own history, even if there is a change log.
     #[arg(long)]
     live: bool,
-    /// A file with a private age key that decrypts the change log. Can be repeated.
-    #[arg(long, value_name = "FILE")]
-    age_key: Vec<PathBuf>,
     #[command(flatten)]
     trust: TrustOptions,
     #[command(flatten)]
@@ -56,7 +51,7 @@ impl Command for LogArgs {
 
 fn run(args: &LogArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
-    session.identity_files = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
+    session.identity_files = args.trust.key_files();
     session.allows_unsigned = args.trust.allow_unsigned;
     let search = Search { filter: args.keys.filter(), only_deletions: args.deletions, limit: args.limit as usize };
     // In a file or a pipe, the list stands alone.

@@ -1,6 +1,6 @@
 //! Takes one backup, for the command and for its service.
 
-use std::sync::Mutex;
+use parking_lot::Mutex;
 
 use crate::cli::context::Context;
 use crate::cli::failure::Failure;
@@ -18,13 +18,13 @@ pub(super) async fn take(
 ) -> Result<(BackupSummary, Vec<UnexpectedLines>), Failure> {
     let unexpected = Mutex::new(Vec::new());
     let watch = |event: Event| {
-        if let (Event::UnexpectedLog(log), Ok(mut unexpected)) = (&event, unexpected.lock()) {
-            unexpected.push(log.clone());
+        if let Event::UnexpectedLog(log) = &event {
+            unexpected.lock().push(log.clone());
         }
         events(event);
     };
     let backup = session::take_backup(session, signals.stop(), &watch).await?;
-    let unexpected = unexpected.into_inner().unwrap_or_default();
+    let unexpected = unexpected.into_inner();
     records::record_command(session.state(), &backup.id, &again::command(context, &["backup"], &session.sensitive));
     records::record_logs(session.state(), &backup.id, &unexpected);
     Ok((backup, unexpected))

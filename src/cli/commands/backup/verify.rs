@@ -1,6 +1,6 @@
 //! `quorate backup verify`: checks stored backups, the change log after them, and snapshot files.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use clap::Args;
 
@@ -11,9 +11,9 @@ use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::{Failure, failure_of};
 use crate::cli::fleet::args::ClusterOptions;
+use crate::cli::session;
 use crate::cli::session::runtime;
 use crate::cli::source::TrustOptions;
-use crate::cli::{session, specs};
 use crate::erased::Order as _;
 use crate::facts::log_damage::DamagedPart;
 use crate::facts::origin::Doubts;
@@ -29,9 +29,6 @@ pub(super) struct VerifyArgs {
     /// A backup ID, `all`, a backup directory or URL, a file from `etcdctl snapshot save`, or a member/snap/db.
     #[arg(value_name = "ID", required_unless_present_any = ["all", "select"])]
     id: Option<String>,
-    /// A file with a private age key that decrypts the backup. Can be repeated.
-    #[arg(long, value_name = "FILE")]
-    age_key: Vec<PathBuf>,
     #[command(flatten)]
     trust: TrustOptions,
     #[command(flatten)]
@@ -115,8 +112,7 @@ fn identities<'a>(
     if !backups.into_iter().any(|kept| kept.manifest.encryption.is_some()) {
         return Ok(Identities::default());
     }
-    Identities::load(&args.age_key.iter().map(|path| specs::expand_home(path)).collect::<Vec<_>>())
-        .map_err(not_verified)
+    Identities::load(&args.trust.key_files()).map_err(not_verified)
 }
 
 /// An outage says nothing about a backup, so it is an error and no result.

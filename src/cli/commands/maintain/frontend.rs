@@ -1,7 +1,8 @@
 //! Shows a round of maintenance on the terminal, and sends its notifications.
 
-use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
+
+use parking_lot::Mutex;
 
 use crate::cli::approve::ApprovalRequest;
 use crate::cli::context::Context;
@@ -104,7 +105,7 @@ impl MaintainFrontend<'_> {
     /// A person at the terminal needs no notification.
     fn notify(&self, selected: &Selected, task: Option<Chore>, row: &Row) {
         if self.cadence != Cadence::Attended {
-            let mut notifier = self.notifier.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut notifier = self.notifier.lock();
             let sending = notifier.notify(&selected.drift, JobNotice::new(task, row));
             show_troubles(&self.driver.runtime.block_on(sending), &self.driver.context.screen);
         }
@@ -161,7 +162,7 @@ impl RoundFrontend for MaintainFrontend<'_> {
             }
             _ => {}
         }
-        let mut notifier = self.notifier.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut notifier = self.notifier.lock();
         let sending = notifier.end_round(&visit.selected.drift, &visit.selected.cluster.name);
         show_troubles(&self.driver.runtime.block_on(sending), &self.driver.context.screen);
     }

@@ -5,9 +5,9 @@ mod frontend;
 mod service;
 
 use std::net::SocketAddr;
-use std::sync::Mutex;
 
 use clap::Args;
+use parking_lot::Mutex;
 
 use self::frontend::{MaintainFrontend, report_of};
 use crate::cli::approve::ApprovalRequest;

@@ -4,7 +4,6 @@
 //! only after the notifications, so that a fault is reported before it is repaired.
 
 use std::collections::BTreeMap;
-use std::sync::PoisonError;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
 use super::frontend::{MaintainFrontend, report_of};
@@ -79,7 +78,7 @@ fn watch_drift(
 
 /// Updates the metrics, and forgets the clusters that are no longer selected.
 fn publish(visits: Vec<Visit<'_, Report>>, board: &MaintenanceBoard) -> Vec<Report> {
-    let mut board = board.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut board = board.lock();
     let mut earlier = std::mem::take(&mut *board);
     let mut reports = Vec::new();
     for visit in visits {

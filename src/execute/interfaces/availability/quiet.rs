@@ -1,8 +1,9 @@
 //! Suspends the probe of a member while it is being stopped. An open connection delays the shutdown of newer versions
 //! by a second, which clients would notice.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::etcd::Client;
@@ -27,7 +28,7 @@ impl Quiet {
     /// Registers the probe. It sends requests only while the returned value is false, and abandons a request as soon as
     /// it becomes true.
     pub(in crate::execute) fn begin(&self, client: &Client) -> watch::Receiver<bool> {
-        *self.0.client.lock().unwrap_or_else(PoisonError::into_inner) = Some(client.clone());
+        *self.0.client.lock() = Some(client.clone());
         self.0.away.subscribe()
     }
 
@@ -35,7 +36,7 @@ impl Quiet {
     pub async fn suspend(&self) -> Away {
         self.0.away.send_replace(true);
         let away = Away(self.clone());
-        let client = self.0.client.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let client = self.0.client.lock().clone();
         if let Some(client) = client {
             client.close().await;
         }

@@ -1,7 +1,9 @@
 //! Tells a silent member from a slow or lost link, by echoes that take the same way as the probe's requests but need no etcd.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 use super::Shared;
 use crate::etcd::{Client, EtcdError};
@@ -79,13 +81,13 @@ impl ProbedLink {
     }
 
     pub fn latency(&self) -> Duration {
-        self.state().latency.unwrap_or_default()
+        self.state.lock().latency.unwrap_or_default()
     }
 
     /// Sends echoes whenever the member is silent.
     pub async fn watch(self: Arc<Self>) {
         while self.shared.denied.borrow().is_none() {
-            let silent_for = self.state().heard_at.elapsed();
+            let silent_for = self.state.lock().heard_at.elapsed();
             if silent_for < ECHO_AFTER {
                 tokio::time::sleep(ECHO_AFTER - silent_for).await;
             } else if !self.echo().await {
@@ -98,11 +100,11 @@ impl ProbedLink {
     pub async fn record(&self, outcome: RequestOutcome, started: Instant) {
         let took = started.elapsed();
         if outcome == RequestOutcome::Answered {
-            self.state().hear(took);
-        } else if !self.echo().await || self.state().gap_ended_at.is_some_and(|at| at > started) {
+            self.state.lock().hear(took);
+        } else if !self.echo().await || self.state.lock().gap_ended_at.is_some_and(|at| at > started) {
             return;
         }
-        let mut state = self.state();
+        let mut state = self.state.lock();
         state.gap_ended_at = None;
         self.shared.update(|record, now| record.record_over_link(&self.name, (outcome, took), now, state.max_gap()));
     }
@@ -112,15 +114,11 @@ impl ProbedLink {
         if !self.source.echo().await {
             return false;
         }
-        let mut state = self.state();
+        let mut state = self.state.lock();
         state.hear(sent.elapsed());
         if state.gap_ended_at.is_none() {
             self.shared.update(|record, now| record.confirm_link(&self.name, now, state.max_gap()));
         }
         true
-    }
-
-    fn state(&self) -> MutexGuard<'_, LinkHistory> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -86,7 +86,7 @@ fn watch(port: u16, quiet: &Quiet) -> Arc<Shared> {
 
 async fn until(what: &str, shared: &Shared, condition: impl Fn(&Answers) -> bool) -> Answers {
     eventually(what, Duration::from_secs(30), || {
-        let stats = shared.record().whole();
+        let stats = shared.record.lock().whole();
         std::future::ready(stats.filter(|stats| condition(stats)).ok_or("not yet"))
     })
     .await
@@ -115,16 +115,16 @@ async fn denied_reads_are_reported_once_and_stop_the_probe() {
     let member = Member::default();
     let shared = watch(member.start(StatusCode::UNAUTHORIZED).await, &Quiet::default());
     let events = Mutex::new(Vec::new());
-    let keep = |event: Event| events.lock().unwrap().push(event);
+    let keep = |event: Event| events.lock().push(event);
     let reporter = Reporter { shared: Some(shared.clone()) };
-    let notice = || events.lock().unwrap().iter().filter(|event| matches!(event, Event::Notice { .. })).count();
+    let notice = || events.lock().iter().filter(|event| matches!(event, Event::Notice { .. })).count();
     tokio::select! {
         never = reporter.report(&keep) => match never {},
         () = eventually("a notice", Duration::from_secs(30), || {
             std::future::ready((notice() == 1).then_some(()).ok_or("not yet"))
         }) => {}
     }
-    let events = events.into_inner().unwrap();
+    let events = events.into_inner();
     let Some(Event::Notice { text }) = events.last() else { panic!("{events:?}") };
     assert!(text.contains("is no longer monitored") && text.contains("denied"), "{text}");
     assert_eq!(member.reads.load(Ordering::SeqCst), MAX_DENIALS as usize);
@@ -139,7 +139,7 @@ async fn the_probe_continues_after_temporary_failures() {
     member.now.store(503, Ordering::SeqCst);
     until("failures", &shared, |stats| stats.cluster.errors > u64::from(MAX_DENIALS)).await;
     member.now.store(404, Ordering::SeqCst);
-    let cluster = shared.record().whole().unwrap().cluster;
+    let cluster = shared.record.lock().whole().unwrap().cluster;
     let before = cluster.tries - cluster.errors;
     until("responses again", &shared, |stats| stats.cluster.tries - stats.cluster.errors > before).await;
     assert_eq!(*shared.denied.borrow(), None);

@@ -11,6 +11,7 @@ use crate::formats::options::Sources;
 use crate::formats::run_command::{DeclaredMount, RunCommand, etcd_arguments_at};
 use crate::formats::shell_script::{self, is_resolved};
 use crate::formats::{environment_file, systemd};
+use crate::kubernetes::fields::items;
 use crate::observe::probe_output::ProbeOutput;
 use crate::observe::runtimes::Unit;
 use crate::observe::specifiers;
@@ -257,10 +258,6 @@ fn sources(args: Vec<String>, mut environment: Variables) -> Sources {
     let is_hidden = |name: &str| ["PASSWORD", "SECRET"].iter().any(|word| name.to_ascii_uppercase().contains(word));
     environment.retain(|(name, _)| name.starts_with("ETCD_") && !is_hidden(name));
     Sources { args, environment }
-}
-
-fn items(list: &Value) -> &[Value] {
-    list.as_array().map_or(&[], Vec::as_slice)
 }
 
 /// The file's only service whose image is called etcd or, failing that, the only one that runs an etcd now.

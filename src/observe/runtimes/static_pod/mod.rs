@@ -101,6 +101,6 @@ fn value<'s>(sources: &'s Sources, option: &str) -> Option<&'s str> {
             rest => rest.strip_prefix('='),
         }
     });
-    let variable = format!("ETCD_{}", option.to_ascii_uppercase().replace('-', "_"));
+    let variable = crate::units::option_variable(option);
     argument.or_else(|| sources.environment.iter().find(|(name, _)| *name == variable).map(|(_, value)| value.as_str()))
 }

@@ -177,6 +177,5 @@ fn bindable(url: &str) -> String {
 }
 
 fn is_loopback(url: &str) -> bool {
-    crate::facts::urls::host_of(url)
-        .is_some_and(|host| host == "localhost" || host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback()))
+    crate::facts::urls::host_of(url).is_some_and(crate::facts::url_list::is_loopback)
 }

@@ -131,7 +131,7 @@ fn check_is_complete(facts: &MemberFacts) -> Result<(), Obstacle> {
         all.any(|line| !line.starts_with(['#', ';']) && line.contains(&format!("{variable}=")))
     };
     let is_unassigned = set.any(|option| {
-        let variable = format!("ETCD_{}", option.name.to_uppercase().replace('-', "_"));
+        let variable = crate::units::option_variable(&option.name);
         option.source == OptionSource::Environment && !assigns(&variable)
     });
     // systemd expands a variable in the command, so one from an unread file would leave its option empty.

@@ -163,11 +163,16 @@ fn can_listen(url: &str, new: &Member) -> bool {
 
 /// Replaces `old` where it is not part of a longer word or number.
 pub fn replace_word(text: &str, old: &str, new: &str) -> String {
+    replace_whole(text, old, new, char::is_alphanumeric)
+}
+
+/// Replaces `old` where no letter or digit precedes it, and no character that `continues` it follows.
+pub fn replace_whole(text: &str, old: &str, new: &str, continues: fn(char) -> bool) -> String {
     let mut replaced = String::new();
     let mut from = 0;
     for (start, _) in text.match_indices(old) {
         let end = start + old.len();
-        if !text[..start].ends_with(char::is_alphanumeric) && !text[end..].starts_with(char::is_alphanumeric) {
+        if !text[..start].ends_with(char::is_alphanumeric) && !text[end..].starts_with(continues) {
             replaced.extend([&text[from..start], new]);
             from = end;
         }

@@ -11,7 +11,7 @@ mod checks;
 mod clients;
 mod container;
 mod copy;
-mod derive;
+pub(in crate::plan) mod derive;
 mod external;
 mod history;
 pub(in crate::plan) mod joining;

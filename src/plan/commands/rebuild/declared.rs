@@ -3,6 +3,7 @@
 use crate::facts::setup::{FileContent, FileRole, MemberSetup};
 use crate::facts::urls::scheme_and_port;
 use crate::plan::base::findings::Findings;
+use crate::plan::changes::membership::derive::replace_whole;
 use crate::plan::commands::restore::settings::needs_own_stage;
 use crate::plan::rules::PlanRule;
 use crate::settings::is_as_declared;
@@ -32,17 +33,7 @@ pub(super) fn move_data_dir(declared: &Member, setup: &mut MemberSetup) {
 
 /// Replaces the path where it stands alone or begins a longer one.
 fn with_path(text: &str, old: &str, new: &str) -> String {
-    let is_in_name = |letter: char| letter.is_alphanumeric() || "._-".contains(letter);
-    let mut result = String::new();
-    let mut copied = 0;
-    for (start, _) in text.match_indices(old) {
-        let end = start + old.len();
-        if !text[..start].ends_with(char::is_alphanumeric) && !text[end..].starts_with(is_in_name) {
-            result.extend([&text[copied..start], new]);
-            copied = end;
-        }
-    }
-    result + &text[copied..]
+    replace_whole(text, old, new, |letter| letter.is_alphanumeric() || "._-".contains(letter))
 }
 
 pub(super) fn warn_of_remaining(cluster: &Cluster, declared: &Member, setup: &MemberSetup, findings: &mut Findings) {

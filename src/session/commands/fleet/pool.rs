@@ -2,7 +2,8 @@
 //! to the state, never delays another whose member is down.
 
 use std::collections::{BTreeSet, VecDeque};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
+
+use parking_lot::{Condvar, Mutex};
 
 use crate::erased::Order as _;
 use crate::plan::commands::fleet::HostId;
@@ -27,9 +28,9 @@ pub(super) fn each_apart<'a, T: Sync, R: Send>(
     let results = Mutex::new(Vec::with_capacity(items.len()));
     work_through(waiting, parallelism, &|index| {
         let result = work(&items[index]);
-        results.lock().unwrap_or_else(PoisonError::into_inner).push((index, result));
+        results.lock().push((index, result));
     });
-    let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
+    let mut results = results.into_inner();
     results.order_by_key(|(index, _)| *index);
     results.into_iter().map(|(_, result)| result).collect()
 }
@@ -65,20 +66,16 @@ struct QueueState<'a> {
 }
 
 impl<'a> Queue<'a> {
-    fn state(&self) -> MutexGuard<'_, QueueState<'a>> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Waits for the first item whose hosts are all free.
     fn next(&self) -> Option<Turn<'_, 'a>> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         while !state.waiting.is_empty() {
             let free = state.waiting.iter().position(|(_, hosts)| !hosts.iter().any(|host| state.busy.contains(host)));
             if let Some((index, hosts)) = free.and_then(|place| state.waiting.remove(place)) {
                 state.busy.extend(hosts);
                 return Some(Turn { queue: self, index, hosts });
             }
-            state = self.freed.wait(state).unwrap_or_else(PoisonError::into_inner);
+            self.freed.wait(&mut state);
         }
         None
     }
@@ -93,7 +90,7 @@ struct Turn<'q, 'a> {
 
 impl Drop for Turn<'_, '_> {
     fn drop(&mut self) {
-        self.queue.state().busy.retain(|host| !self.hosts.contains(*host));
+        self.queue.state.lock().busy.retain(|host| !self.hosts.contains(*host));
         self.queue.freed.notify_all();
     }
 }
@@ -133,9 +130,9 @@ mod tests {
             8,
             |hosts| hosts,
             |hosts| {
-                let were_free = hosts.iter().all(|host| in_use.lock().unwrap().insert(host));
+                let were_free = hosts.iter().all(|host| in_use.lock().insert(host));
                 std::thread::sleep(Duration::from_millis(2));
-                in_use.lock().unwrap().retain(|host| !hosts.contains(*host));
+                in_use.lock().retain(|host| !hosts.contains(*host));
                 were_free
             },
         );

@@ -1,7 +1,8 @@
 //! Applies a fleet plan wave by wave. A wave starts only after every cluster of the earlier ones is done.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+
+use parking_lot::Mutex;
 
 use super::pool;
 use crate::plan::commands::fleet::{ClusterPlan, HostId, Wave};
@@ -39,7 +40,7 @@ pub(crate) fn apply<R: Send>(
     let mut unfinished: Option<ClusterName> = None;
     for wave in clusters.chunk_by(|one, next| one.wave == next.wave) {
         let disrupted: Mutex<BTreeMap<HostId, ClusterName>> = Mutex::default();
-        let disrupted = || disrupted.lock().unwrap_or_else(PoisonError::into_inner);
+        let disrupted = || disrupted.lock();
         let start = |cluster: &ClusterPlan| {
             let neighbor = || cluster.hosts.iter().find_map(|host| disrupted().get(host).cloned());
             let why = signal().map(Skip::Signal).or_else(|| unfinished.clone().map(Skip::EarlierWave));
@@ -108,13 +109,10 @@ mod tests {
     fn nothing_starts_after_a_signal() {
         let signal = Mutex::new(None);
         let run = |_: &ClusterPlan| {
-            *signal.lock().unwrap() = Some("SIGINT".to_owned());
+            *signal.lock() = Some("SIGINT".to_owned());
             (WaveVerdict::Done, true)
         };
-        assert_eq!(
-            apply(&fleet(), 1, || signal.lock().unwrap().clone(), run, |_, _| false),
-            [true, false, false, false]
-        );
+        assert_eq!(apply(&fleet(), 1, || signal.lock().clone(), run, |_, _| false), [true, false, false, false]);
     }
 
     #[test]

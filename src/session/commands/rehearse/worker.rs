@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
+use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -26,8 +26,7 @@ use crate::runtime::member_args;
 use crate::sandbox::Access;
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
-use crate::session::commands::rollback::RollbackExtras;
-use crate::session::commands::rollback::RollbackPlanned;
+use crate::session::commands::rollback::{RollbackExtras, RollbackPlanned};
 use crate::session::commands::sources::RestoreOrigin;
 use crate::session::planning::plan::Planned;
 use crate::session::stored::rehearsals::Phase;
@@ -339,7 +338,7 @@ async fn execute(
     let steps = version_steps(&plan);
     let progress = Mutex::new((0_usize, &mut *phase));
     let events = |event: Event| {
-        let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut progress = progress.lock();
         let (changed, phase) = &mut *progress;
         match &event {
             Event::UnexpectedLog(lines) => phase.unexpected.push(lines.clone()),

@@ -105,7 +105,7 @@ pub(super) fn describe(action: &MembershipAction) -> Description {
             } else {
                 format!("write the certificates of {member}")
             },
-            headline: format!("{member}: {}", listed(&certificates.files.values().cloned().collect::<Vec<_>>())),
+            headline: format!("{member}: {}", listed(certificates.files.values().cloned().collect::<Vec<_>>())),
             marker: Some(Marker::Changes),
             ..common
         },

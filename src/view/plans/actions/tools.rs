@@ -26,7 +26,7 @@ pub(super) fn describe(tools: &[ToolChange]) -> Description {
     let restores = tools.iter().all(|tool| tool.source == ToolSource::Previous);
     let work = if restores { "restore the previous" } else { "update the" };
     Description {
-        summary: format!("{work} tools of {}", listed(&members(tools))),
+        summary: format!("{work} tools of {}", listed(members(tools))),
         headline: changes(tools).join("; "),
         marker: Some(Marker::Changes),
         undo: Some(UNDO.as_str()),
