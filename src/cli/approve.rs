@@ -1,5 +1,6 @@
-//! Asks for approval before changing a cluster. Only 'yes' is accepted, or the cluster's name to destroy it.
+//! Asks for approval before changing a cluster. Only 'yes' is accepted, or the name of a decision or of a cluster to destroy.
 
+use std::collections::BTreeSet;
 use std::io::{BufRead as _, IsTerminal as _, Read as _};
 use std::time::{Duration, Instant};
 
@@ -15,11 +16,11 @@ use super::screen::{Format, Screen};
 use super::signals::exit_interrupted;
 use super::{again, session};
 use crate::erased::tasks;
-use crate::plan::model::Plan;
+use crate::plan::model::{Plan, accept_options};
 use crate::session::CommandRule;
-use crate::units::{Fix, Problem, fix, quorate};
+use crate::units::{Fix, Problem, RuleId, fix, quorate};
 use crate::view::rehearsal::reminder;
-use crate::view::{Output, TerminalKind};
+use crate::view::{Again, Output, TerminalKind, decision_text};
 
 /// How long to wait for an answer. The cluster stays locked in the meantime.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60 * 60);
@@ -56,7 +57,9 @@ impl ApprovalRequest {
     /// Returns hints for running the command without a prompt.
     pub(super) fn non_interactive_hints(&self, context: &Context, sensitive: &[String]) -> Vec<Fix> {
         let line = |words: &[&str], last: &str| {
-            let words = words.iter().copied().chain(self.options.iter().map(String::as_str)).chain([last]);
+            let accepted = accept_options(&context.accepted);
+            let options = accepted.iter().chain(&self.options).map(String::as_str);
+            let words = words.iter().copied().chain(options).chain([last]);
             again::command(context, &words.collect::<Vec<_>>(), sensitive).invocation()
         };
         let first = match self.planned_by {
@@ -72,6 +75,24 @@ impl ApprovalRequest {
         };
         vec![first, fix!("or skip approval: ", line(&[self.command], "-auto-approve"))]
     }
+
+    /// Returns this command, as it goes ahead without a prompt and with these decisions accepted.
+    pub(super) fn accepting(&self, mut rules: BTreeSet<RuleId>, context: &Context, sensitive: &[String]) -> Again {
+        rules.extend(context.accepted.iter().cloned());
+        let accepted = accept_options(&rules);
+        let options = accepted.iter().chain(&self.options).map(String::as_str);
+        let words: Vec<&str> = [self.command, "-auto-approve"].into_iter().chain(options).collect();
+        again::command(context, &words, sensitive)
+    }
+}
+
+/// Refuses the plan's open decisions. `command` accepts them.
+pub(super) fn require_decided(plan: &Plan, command: impl Fn() -> Again) -> Result<(), Failure> {
+    plan.require_decided(|| command().invocation()).map_err(|refusals| Failure::Refused {
+        cluster: plan.cluster.to_string(),
+        refusals,
+        follows_changes: false,
+    })
 }
 
 /// Fails if approval is needed and the user cannot be prompted. `apply` calls this before it contacts any host.
@@ -126,6 +147,7 @@ pub(super) fn ask(
     let cluster = plan.cluster.as_str();
     let screen = &context.screen;
     let guard = exit_on_interrupt(command, screen);
+    ask_for_decisions(plan, command, screen)?;
     let asked = if plan.kind().ends_cluster() {
         let what = "Quorate will stop all of its members for good, and move their data aside.";
         confirm_with(&format!("Do you really want to destroy cluster \"{cluster}\"?"), what, cluster, command, screen)
@@ -139,6 +161,15 @@ pub(super) fn ask(
         }
         failure
     })
+}
+
+/// Each open decision has to be answered with its name, so that a habitual 'yes' accepts none.
+fn ask_for_decisions(plan: &Plan, command: &str, screen: &Screen) -> Result<(), Failure> {
+    for rule in plan.open_rules() {
+        let question = format!("Do you accept this decision for cluster \"{}\"?", plan.cluster);
+        confirm_with(&question, &decision_text(plan, &rule), rule.as_str(), command, screen)?;
+    }
+    Ok(())
 }
 
 /// Asks the user to approve what `what` describes. The caller checks that the plans still hold.

@@ -8,7 +8,8 @@ use clap::parser::ValueSource;
 use clap::{ArgMatches, Args};
 
 use crate::erased::Order as _;
-use crate::units::{Minor, Span};
+use crate::plan::rules::PlanRule;
+use crate::units::{Minor, RuleId, Span};
 
 const GLOBAL: &str = "Global options";
 
@@ -63,6 +64,23 @@ pub(super) struct LockOptions {
     lock_timeout: Option<Span>,
 }
 
+/// The option of the commands whose plans can have decisions. [`Parsed`] has its values.
+#[derive(Debug, Args)]
+pub(super) struct AcceptOptions {
+    /// Accept the decision with this name, if the plan has it. Can be repeated. -auto-approve accepts none.
+    #[arg(long, value_name = "RULE", value_parser = parse_decision)]
+    accept: Vec<RuleId>,
+}
+
+fn parse_decision(text: &str) -> Result<RuleId, String> {
+    let rule = RuleId::named(text);
+    if PlanRule::from_id(&rule).is_some_and(PlanRule::is_decision) {
+        return Ok(rule);
+    }
+    let decisions = PlanRule::ALL.iter().filter(|rule| rule.is_decision()).map(|rule| rule.name());
+    Err(format!("expected the name of one decision: {}", decisions.collect::<Vec<_>>().join(", ")))
+}
+
 #[derive(Debug, Args)]
 pub struct Json {
     /// Produce machine-readable output, one JSON object per line.
@@ -76,6 +94,8 @@ pub struct RunOptions {
     /// Do not ask for confirmation.
     #[arg(long)]
     pub auto_approve: bool,
+    #[command(flatten)]
+    accept: AcceptOptions,
     /// Show the plan, and change nothing.
     #[arg(long, conflicts_with = "auto_approve")]
     pub dry_run: bool,
@@ -114,6 +134,7 @@ pub struct Parsed {
     pub(super) json: bool,
     pub(super) verbose: bool,
     pub(super) lock_timeout: Duration,
+    pub(super) accepted: BTreeSet<RuleId>,
 }
 
 impl Parsed {
@@ -130,6 +151,7 @@ impl Parsed {
             json: is_set("json"),
             verbose: is_set("verbose"),
             lock_timeout,
+            accepted: matches.try_get_many("accept").ok().flatten().into_iter().flatten().cloned().collect(),
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The context of a command: the spec's directory, its variable values, and where to print.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -8,6 +9,7 @@ use super::failure::Failure;
 use super::screen::Screen;
 use crate::session::CommandRule;
 use crate::spec::read_pipe;
+use crate::units::RuleId;
 
 /// The variable and cluster options of a command line.
 #[derive(Debug, Clone, Default)]
@@ -55,6 +57,8 @@ pub struct Context {
     pub screen: Screen,
     /// `-lock-timeout`.
     pub(crate) lock_timeout: Duration,
+    /// `-accept`.
+    pub(crate) accepted: BTreeSet<RuleId>,
 }
 
 impl Context {
@@ -75,6 +79,7 @@ impl Context {
             environment: environment(),
             cluster: declared.cluster(),
             lock_timeout: parsed.lock_timeout,
+            accepted: parsed.accepted.clone(),
             chdir,
             saved_with: Given::default(),
             screen,

@@ -102,9 +102,14 @@ impl Approver for TerminalFrontend<'_> {
     }
 
     fn approve(&self, plan: &Plan) -> Result<Approval, Failure> {
-        let Some(request) = self.request.filter(|request| !request.auto_approve) else {
+        let Some(request) = self.request else { return Ok(Approval::InAdvance) };
+        if request.auto_approve || approve::why_cannot_prompt(&self.context.screen).is_some() {
+            let command = || request.accepting(plan.open_rules(), self.context, &self.session.sensitive);
+            approve::require_decided(plan, command)?;
+        }
+        if request.auto_approve {
             return Ok(Approval::InAdvance);
-        };
+        }
         self.interrupt_guard.set(approve::ask(self.context, plan, request, &self.session.sensitive)?);
         Ok(Approval::AfterPrompt)
     }

@@ -90,6 +90,7 @@ pub fn lock_for_task(context: &Context, session: &mut Session, command: &str) ->
 
 fn lock(context: &Context, session: &mut Session, command: &str, is_run: bool) -> Result<(), Failure> {
     session.lock_wait.timeout = context.lock_timeout;
+    session.accept_decisions(context.accepted.clone());
     session.lock(command, is_run, |locked| report_wait(context, locked)).map_err(failure_of)?;
     if let Some(holder) = session.left_by() {
         context.screen.warn(|style| stale_lock_text(holder, style));

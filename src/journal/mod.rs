@@ -53,6 +53,9 @@ pub enum Entry {
         who: String,
         controller: String,
         pid: u32,
+        /// The rules of the decisions that the user has accepted.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        accepted: Vec<crate::units::RuleId>,
     },
     /// The gates before a step passed. `leader` is the leader at that moment. `at_target` lists the other members that
     /// already ran the step's target minor version.

@@ -332,6 +332,7 @@ impl Sim {
             who: "sim".to_owned(),
             controller: "sim".to_owned(),
             pid: 1,
+            accepted: Vec::new(),
         };
         let mut journal = SimJournal(&bridge);
         let mut probe = SimProbe(&bridge);

@@ -281,6 +281,7 @@ mod tests {
             who: "alice".to_owned(),
             controller: "ops1".to_owned(),
             pid: 1,
+            accepted: Vec::new(),
         }
     }
 

@@ -65,6 +65,8 @@ impl PartialEq<&str> for RuleId {
 pub enum RuleKind {
     /// A plan check, which passes, warns or refuses.
     Check,
+    /// A harm that only a person can rule out. The plan changes nothing until it is accepted by name.
+    Decision,
     /// A condition that a run waits for, up to a timeout.
     Gate,
     /// A check used only by `drift` and `status`.

@@ -33,6 +33,7 @@ pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
         Explained::Rule(rule) => {
             let kind = match rule.kind {
                 RuleKind::Check => "a rule checked when planning",
+                RuleKind::Decision => "a decision, which must be accepted by name",
                 RuleKind::Gate => "a gate that a run waits for, with a timeout",
                 RuleKind::Drift => "a rule checked by drift and status",
                 RuleKind::Doctor => "a rule checked by doctor",
@@ -69,7 +70,8 @@ pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
 
 /// Returns the sources of a rule about clusters. Rules about specs and commands are quorate's own, and have none.
 fn grounds(rule: &Rule) -> Option<Grounds> {
-    matches!(rule.kind, RuleKind::Check | RuleKind::Gate | RuleKind::Drift).then(|| grounds::for_rule(rule.name))
+    matches!(rule.kind, RuleKind::Check | RuleKind::Decision | RuleKind::Gate | RuleKind::Drift)
+        .then(|| grounds::for_rule(rule.name))
 }
 
 pub fn explain_json(explained: Explained<'_>) -> Value {

@@ -21,6 +21,7 @@ pub(crate) fn plan_json(plan: &Plan, rehearsal: Option<&crate::session::rehearse
         changes: !plan.is_empty(),
         members_changed: plan.members_changed(),
         sha256: plan.digest(),
+        decisions: super::plans::decisions::entries(plan),
         plan,
     }
     .to_value()

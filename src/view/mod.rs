@@ -48,6 +48,7 @@ pub(crate) use notes::{
     report_json, report_text, saved_text, variable_text, version_json, version_text,
 };
 pub use plans::choices::{choices_json, choices_text, nothing_json, nothing_text};
+pub(crate) use plans::decisions::decision_text;
 pub(crate) use plans::diff::{plan_text, stage_text};
 pub use plans::graph::{GraphKind, plan_graph};
 #[cfg(test)]

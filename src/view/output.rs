@@ -40,6 +40,9 @@ pub(crate) enum Output<'a> {
         /// The digest of the plan, by which a run refers to it.
         sha256: Sha256,
         plan: &'a Plan,
+        /// What must be accepted by name before the plan changes anything.
+        #[serde(skip_serializing_if = "Vec::is_empty")]
+        decisions: Vec<super::plans::decisions::DecisionEntry<'a>>,
         /// The latest rehearsal of the same change, without the checks' output. From `plan`, and for a saved plan.
         #[serde(skip_serializing_if = "Option::is_none")]
         rehearsal: Option<&'a Rehearsal>,

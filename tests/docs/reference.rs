@@ -164,6 +164,11 @@ fn rules() -> String {
     );
     for (kind, title, about) in [
         (RuleKind::Check, "Plan rules", "Checked during planning. Each one passes, warns, or refuses the plan."),
+        (
+            RuleKind::Decision,
+            "Decisions",
+            "A plan that has one changes nothing until you accept it, at the prompt or with `-accept=RULE`.",
+        ),
         (RuleKind::Gate, "Gates", "A run waits for these conditions, each with a timeout."),
         (
             RuleKind::Drift,

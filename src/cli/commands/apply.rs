@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 
 use crate::cli::approve::{self, ApprovalRequest};
-use crate::cli::args::{Json, LockOptions, SpecOptions, parse_minor};
+use crate::cli::args::{AcceptOptions, Json, LockOptions, SpecOptions, parse_minor};
 use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::{Context, Given};
 use crate::cli::exit::Exit;
@@ -54,6 +54,8 @@ pub(in crate::cli) struct ApplyArgs {
     /// Show the plan in full, and report every operation of the run.
     #[arg(long)]
     verbose: bool,
+    #[command(flatten)]
+    accept: AcceptOptions,
     #[command(flatten)]
     lock: LockOptions,
     #[command(flatten)]
@@ -142,7 +144,16 @@ fn apply_saved(mut plan: Plan, path: &Path, args: &ApplyArgs, context: &Context)
         };
         session.is_new_cluster = args.new_cluster;
         session::lock_for_run(context, &mut session, "apply")?;
-        let planned = session::prepare_saved(context, &mut session, &plan).await?;
+        let mut planned = session::prepare_saved(context, &mut session, &plan).await?;
+        session.record_accepted(&mut planned.plan);
+        approve::require_decided(&planned.plan, || {
+            let mut again = again::apply_saved(context, path, reads_spec, &session.sensitive);
+            again.words.extend(args.check_spec.then(|| "-check-spec".to_owned()));
+            again.words.extend(args.replace.iter().map(|name| format!("-replace={name}")));
+            again.words.extend(args.new_cluster.then(|| "-new-cluster".to_owned()));
+            again.words.extend(planned.plan.accept_options());
+            again
+        })?;
         session.apply_approved(planned, &TerminalFrontend::new(context, &session, None)).await
     });
     applied.map(|ending| Exit::of(&ending)).map_err(|failure| again::in_failure(context, failure))

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use super::rollback::{self, RollbackOptions, RollbackPlanning};
-use crate::cli::args::{Json, LockOptions, SpecOptions, parse_minor};
+use crate::cli::args::{AcceptOptions, Json, LockOptions, SpecOptions, parse_minor};
 use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
@@ -17,6 +17,7 @@ use crate::cli::fleet::{self, report};
 use crate::cli::screen::Format;
 use crate::cli::session::runtime;
 use crate::cli::{again, session};
+use crate::plan::model::accept_options;
 use crate::session::upgrade_path::stop_at;
 use crate::session::{CommandRule, Planned, run_under_way};
 use crate::state::plan_file as file;
@@ -50,6 +51,8 @@ pub(in crate::cli) struct PlanArgs {
     /// Also show gates, timeouts, digests, sources and passed checks.
     #[arg(long)]
     verbose: bool,
+    #[command(flatten)]
+    accept: AcceptOptions,
     #[command(flatten)]
     lock: LockOptions,
     #[command(flatten)]
@@ -120,6 +123,8 @@ fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
         Ok(plan) => plan,
         Err(exit) => return Ok(exit),
     };
+    session.accept_decisions(context.accepted.clone());
+    session.record_accepted(&mut plan);
     let rehearsal = session.attach_rehearsal(&mut plan).map_err(failure_of)?;
     // Save before printing, so that the file exists once the output says so.
     if let Some(path) = &args.out {
@@ -131,7 +136,11 @@ fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     }
     screen.out.write(&screen.render_plan(&plan, rehearsal.as_ref()));
     let next_command = match &args.out {
-        Some(path) => again::apply_saved(context, path, plan.declared.has_sealed(), &session.sensitive),
+        Some(path) => {
+            let mut again = again::apply_saved(context, path, plan.declared.has_sealed(), &session.sensitive);
+            again.words.extend(accept_options(&plan.open_rules()));
+            again
+        }
         None => again::perform(context, &plan, &session.sensitive),
     };
     screen.print_text(|style| saved_text(&plan, args.out.as_deref(), &next_command, style));

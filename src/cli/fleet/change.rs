@@ -1,5 +1,7 @@
 //! Plans a change of many clusters, asks for one approval, and runs the waves.
 
+use std::collections::BTreeSet;
+
 use super::args::FleetOptions;
 use super::driver::{Driver, RUNS};
 use super::plan::{self, FleetJob};
@@ -8,7 +10,10 @@ use crate::cli::approve::{self, ApprovalRequest};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
+use crate::plan::commands::fleet::FleetPlan;
 use crate::plan::model::Plan;
+use crate::units::RuleId;
+use crate::view::Again;
 use crate::view::fleet::{ClusterOutcome, FleetCommand, approval_scope};
 
 pub(in crate::cli) fn run(
@@ -35,6 +40,7 @@ pub(in crate::cli) fn run(
     if request.is_dry_run {
         return Ok(report::exit_of(&rows));
     }
+    require_decided(&plan, |open| request.accepting(open.clone(), context, &fleet.sensitive()), context)?;
     if !request.auto_approve {
         let _entered = driver.runtime.enter();
         driver.release_interrupts();
@@ -50,4 +56,17 @@ pub(in crate::cli) fn run(
         Ok(session)
     };
     waves::apply(&driver, job, &plan, rows, open)
+}
+
+/// No cluster is changed while any has an open decision, so that the waves do not stop halfway. One prompt for many clusters
+/// accepts none.
+fn require_decided(
+    fleet: &FleetPlan,
+    accepting: impl Fn(&BTreeSet<RuleId>) -> Again,
+    context: &Context,
+) -> Result<(), Failure> {
+    let mut plans: Vec<Plan> = fleet.clusters.iter().map(|cluster| cluster.plan.clone()).collect();
+    plans.iter_mut().for_each(|plan| plan.accept(&context.accepted));
+    let open = plans.iter().flat_map(Plan::open_rules).collect();
+    plans.iter().try_for_each(|plan| approve::require_decided(plan, || accepting(&open)))
 }

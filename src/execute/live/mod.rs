@@ -78,6 +78,7 @@ pub async fn execute(
         who: controller.who.clone(),
         controller: controller.host.clone(),
         pid: std::process::id(),
+        accepted: plan.accepted.iter().cloned().collect(),
     };
     let mut journal = run.journal()?;
     let mut watcher = Watcher::begin(plan, world);

@@ -3,7 +3,7 @@
 //!
 //! | key | meaning |
 //! |---|---|
-//! | `plan` | the planner makes it as a `Check`, or a run waits for it as a `Gate` |
+//! | `plan` | the planner makes it as a `Check` or asks for a `Decision`, or a run waits for it as a `Gate` |
 //! | `drift` | `drift` reports it with this severity. `status` does too if its nature is `Unhealthy` |
 //! | `doctor` | `doctor` reports it with this severity, unless the measurement or the spec raises that |
 //! | `symptom` | what its failure shows, for which a cause is looked up |
@@ -595,9 +595,8 @@ catalogue! {
         "The name goes into the new member list.",
         "Correct the label of the `member` block.";
     MemberNotDeclared: "member-not-declared", plan Check,
-        "A member of the existing cluster is not declared, so it is neither stopped nor restored.",
-        "If it keeps running, it keeps the old cluster alive next to the restored one. If the undeclared members have \
-         a quorum, the restore is refused.",
+        "A member of the existing cluster is not declared, so a restore or `destroy` does not stop it.",
+        "If the undeclared members have a quorum, they keep the old cluster alive, so the restore is refused.",
         "Declare the member, remove it from the cluster, or make sure that it is stopped.";
     MembersAbove: "members-above", plan Check,
         "All members are down on the minor version above the declared one, and etcd supports that downgrade.",
@@ -734,10 +733,11 @@ catalogue! {
         "The restored cluster will not contain writes made after the backup.",
         "A restore returns the cluster to the moment of the backup.",
         "Take a new backup first, if a member is available to take it from.";
-    RevisionsGoBack: "revisions-go-back", plan Check,
-        "Clients of a restored cluster see the revision decrease.",
-        "Watchers and caches that rely on increasing revisions would miss changes.",
-        "Restore with -bump-revision=N where the version supports it. Otherwise restart clients that cache keys.";
+    RevisionsGoBack: "revisions-go-back", plan Decision,
+        "The revision cannot be raised above those that clients have seen.",
+        "A watcher that is ahead of the cluster gets neither events nor an error, and a revision that is used twice \
+         defeats fencing tokens.",
+        "Restart the clients that watch or cache keys afterwards. -bump-revision=0 also accepts this.";
     BumpRevisionSupported: "bump-revision-supported", plan Check,
         "-bump-revision needs a v3 snapshot and a version whose restore tool can bump revisions.",
         "Without the bump, the revision would decrease, which is what the option is meant to prevent.",
@@ -818,10 +818,30 @@ catalogue! {
         "quorate must be able to back up all of the cluster's data before it stops a member.",
         "Only a v2 backup contains v2 keys, and only a snapshot contains v3 keys.",
         "Follow the fix in the refusal.";
-    V2KeysNotInBackup: "v2-keys-not-in-backup", plan Check,
+    V2KeysNotInBackup: "v2-keys-not-in-backup", plan Decision,
         "The cluster has v2 keys, but the backup being restored has none.",
         "The restore would lose the v2 keys.",
         "Restore a backup that has both v2 and v3 keys.";
+    DataOfAnotherCluster: "data-of-another-cluster", plan Decision,
+        "The backup or snapshot file is from another cluster than the one whose data it replaces.",
+        "That is right for seeding a cluster, and otherwise means that the wrong file was named.",
+        ["Choose a backup from ", quorate!("backup", "list"), "."];
+    OldMembersStopped: "old-members-stopped", plan Decision,
+        "A restore cannot stop the members that are not declared, or whose hosts it cannot reach.",
+        "If they keep running or come back, two clusters may take writes.",
+        "Declare them, or make sure that they stay off. For a drill, restore with -as-copy.";
+    UsersGoBack: "users-go-back", plan Decision,
+        "Older data has the users and roles of its time, and today's cannot be carried into it.",
+        "Deleted users, old passwords and revoked permissions would work again, and authentication may be off.",
+        "Repeat the later changes right afterwards, or declare the users in an `auth` block.";
+    BackupUnproved: "backup-unproved", plan Decision,
+        "Nothing proves who wrote the files that a rebuild installs, or a backup is plain although the spec encrypts.",
+        "Whoever can write to the store could replace the data, or have a program run as root.",
+        "Make sure that you trust all who can write to the store. -allow-unsigned also accepts this.";
+    BackupBeforeRestore: "backup-before-restore", plan Check,
+        "A cluster that has a quorum is backed up before a restore replaces its data.",
+        "The wrong backup may have been chosen, and then this one has the only copy of the later writes.",
+        "If the cluster is too damaged to be backed up, add -skip-backup.";
     BackupRebuilds: "backup-rebuilds", plan Check,
         "The backup and the spec must have all that a member needs on an empty host.",
         "A member without its unit, its keys or a certificate for its address could not start.",
@@ -878,10 +898,10 @@ catalogue! {
         "A warning that a file which the run edits has the header of Ansible, Chef, Puppet or Salt.",
         "That tool writes the old content back at its next run, and the member may not start with it.",
         "Make the same change in that tool, and keep it from running until then.";
-    LocksGoBack: "locks-go-back", plan Check,
-        "A warning that older data brings back the leader lock of Patroni.",
-        "Its former holder takes over again, although another node has been the primary since.",
-        "Stop Patroni on the replicas first, or restore with -without-leased-keys.";
+    LocksGoBack: "locks-go-back", plan Decision,
+        "Older data has the locks of its time, and today's cannot be carried into it.",
+        "A former holder takes over again, although another client has held the lock since.",
+        "Stop the clients that could win a lock back, such as Patroni on the replicas.";
     GatewayClients: "gateway-clients", plan Check,
         "With authentication and client-cert-auth, etcd's JSON gateway rejects a certificate that has a common name.",
         "Clients that use it, such as Patroni and APISIX, are locked out even with the right password.",
@@ -1015,10 +1035,18 @@ catalogue! {
         "A recovery keeps only the writes that the survivor knows to be committed.",
         "The other members may have acknowledged more, and etcd discards the survivor's unconfirmed entries.",
         "If a majority of the members can be started with their data, do that instead.";
-    LogIsNewer: "log-is-newer", plan Check,
+    LogIsNewer: "log-is-newer", plan Decision,
         "A recovery should not lose writes that the change log has.",
         "The recorder may have stored writes that never reached the survivor.",
         ["Run ", quorate!("restore", "-to-time=latest"), " instead, or restore those keys afterwards with -prefix."];
+    QuorumHasData: "quorum-has-data", plan Decision,
+        "A quorum of members still has its data, so a recovery may be needless.",
+        "Starting those members loses nothing, but a recovery keeps only the writes that one of them has.",
+        ["Run ", quorate!("apply"), " to start them."];
+    SurvivorNotCopied: "survivor-not-copied", plan Decision,
+        "There is no room for a copy of the survivor's data before its forced start.",
+        "That start rewrites the log of what may be the last copy of the data.",
+        "Free up disk space.";
     KeysRestorable: "keys-restorable", plan Check,
         "A restore of keys needs etcd 3.4 or later, and a source that has at least one of the keys.",
         "Otherwise a mistyped prefix would look like a success.",

@@ -125,6 +125,7 @@ impl Draft {
             corrected_at_start,
             checks,
             warnings,
+            accepted: Default::default(),
             notes: Vec::new(),
         }
     }

@@ -87,6 +87,7 @@ impl Violation<'_> {
         }
     }
 
+    /// Under a rule whose grade is `Decision`, the plan then waits for the user to accept it.
     pub fn warn(self, problem: impl Into<Problem>) {
         let Self { findings, rule, member, source, .. } = self;
         let Problem { observed, fixes, .. } = problem.into();

@@ -4,6 +4,7 @@ mod action;
 mod auth;
 mod certificates;
 mod data_move;
+mod decisions;
 mod first_member;
 mod gate;
 mod going_back;
@@ -29,6 +30,7 @@ pub use action::{
 pub use auth::AuthAction;
 pub use certificates::{CertificateAction, CertificateChange, Certification};
 pub(crate) use data_move::{DataLocation, DataMove, UnfinishedMove};
+pub(crate) use decisions::accept_options;
 pub(crate) use first_member::{FirstMemberHold, PausedPass};
 pub use gate::Gate;
 pub(crate) use going_back::{ClusterPart, Fate, WayBack};
@@ -137,9 +139,13 @@ pub struct Plan {
     pub(crate) kubeadm_changes: Vec<crate::facts::kubeadm::KubeadmChange>,
     /// The preflight checks and their outcomes.
     pub checks: Vec<Check>,
+    /// Includes the decisions, which their rules tell apart.
     #[serde(with = "problems::stored_notes")]
     #[cfg_attr(test, schemars(with = "Vec<problems::StoredNote<String>>"))]
     pub warnings: Vec<Note>,
+    /// The rules of the decisions that the user has accepted.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) accepted: BTreeSet<RuleId>,
     /// What is worth knowing, but calls for no action.
     #[serde(default, skip_serializing_if = "Vec::is_empty", with = "problems::stored_notes")]
     #[cfg_attr(test, schemars(with = "Vec<problems::StoredNote<String>>"))]
@@ -400,7 +406,8 @@ impl Plan {
         if let Some(Action::InstallMember(action)) = self.steps().last().map(|step| &step.action)
             && !action.removes
         {
-            return [vec![self.kind.command().to_owned()], copy_options, action.restore_arguments.clone()].concat();
+            let command = vec![self.kind.command().to_owned()];
+            return [command, self.accept_options(), copy_options, action.restore_arguments.clone()].concat();
         }
         let backup = self.restored_from().map(|backup| {
             // An ID only resolves in the spec's backup directory.
@@ -420,6 +427,7 @@ impl Plan {
         let compacts = self.steps().any(|step| matches!(step.action, Action::Compact { .. }));
         let skips_backup = self.warnings.iter().any(|note| note.is(PlanRule::FinalBackup));
         std::iter::once(self.kind.command().to_owned())
+            .chain(self.accept_options())
             .chain(copy_options)
             .chain(self.removes_copy().then(|| "-copy".to_owned()))
             .chain(self.undoes_restore.then(|| "-undo-restore".to_owned()))

@@ -1,5 +1,6 @@
 //! The session of one cluster: its spec, its state, and the knowledge.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
@@ -19,7 +20,7 @@ use crate::runtime::Templates;
 use crate::spec::model::{Cluster, DriftPolicy};
 use crate::spec::{Diagnostic, Inputs, declared_clusters, default_state_dir};
 use crate::state::{State, StateLock};
-use crate::units::{BranchId, ClusterName, MemberName, Minor, Span};
+use crate::units::{BranchId, ClusterName, MemberName, Minor, RuleId, Span};
 
 /// The callback that receives a run's events.
 pub type Events<'a> = &'a (dyn Fn(crate::execute::event::Event) + Send + Sync);
@@ -69,6 +70,8 @@ pub struct Session {
     pub(crate) identity_files: Vec<PathBuf>,
     /// The user accepts content of the store that no key in `signed_by` has signed.
     pub(crate) allows_unsigned: bool,
+    /// The rules of the decisions that the user has accepted for this command.
+    pub(in crate::session) accepted: Mutex<BTreeSet<RuleId>>,
     /// Its backups are for a recorder, which makes them bases of the change log itself.
     pub(crate) is_for_recorder: bool,
     /// The user has said that the cluster exists, so it must not be created.
@@ -83,6 +86,15 @@ impl Session {
     /// Makes subsequent plans stop at this minor version.
     pub fn stop_at_minor(&mut self, minor: Option<Minor>) {
         self.until = minor;
+    }
+
+    /// Accepts these decisions in every plan that this session runs.
+    pub(crate) fn accept_decisions(&self, rules: impl IntoIterator<Item = impl Into<RuleId>>) {
+        self.accepted.lock().extend(rules.into_iter().map(Into::into));
+    }
+
+    pub(crate) fn record_accepted(&self, plan: &mut Plan) {
+        plan.accept(&self.accepted.lock());
     }
 
     /// Refuses a command that the runtime cannot support, before anything is observed.
@@ -138,6 +150,7 @@ impl Session {
             new_copy: OnceLock::new(),
             is_copy_source: false,
             identity_files: Vec::new(),
+            accepted: Mutex::default(),
             allows_unsigned: false,
             is_for_recorder: false,
             must_exist: false,

@@ -17,6 +17,7 @@ impl Session {
         let mut planned = frontend.show_planning(async |events| self.plan_apply(replace, events).await).await?;
         stop_at(&mut planned.plan, self.until)?;
         frontend.show_planning(async |_| self.attach_rehearsal(&mut planned.plan)).await?;
+        self.record_accepted(&mut planned.plan);
         frontend.report(ApplyProgress::Planned(&planned.plan));
         if planned.plan.is_empty() && planned.plan.later.is_empty() {
             let changed = self.accept_baseline(&planned.live);
@@ -38,7 +39,8 @@ impl Session {
     }
 
     /// Asks for approval of a plan that has no later rungs, such as a restart or a rollback, and executes it.
-    pub(crate) async fn apply_once<F: Frontend>(&self, planned: Planned, frontend: &F) -> Result<Ending, F::Error> {
+    pub(crate) async fn apply_once<F: Frontend>(&self, mut planned: Planned, frontend: &F) -> Result<Ending, F::Error> {
+        self.record_accepted(&mut planned.plan);
         frontend.report(ApplyProgress::Planned(&planned.plan));
         if planned.plan.is_empty() || frontend.is_dry_run() {
             return Ok(Ending::Succeeded);
@@ -68,6 +70,7 @@ impl Session {
         if plan.is_empty() || approver.approve(plan)? == Approval::InAdvance {
             return Ok(());
         }
+        self.accept_decisions(plan.open_rules());
         let differences = self.changed_since(plan, live).await;
         if differences.is_empty() { Ok(()) } else { Err(ApplyError::Changed(differences).into()) }
     }
@@ -81,6 +84,9 @@ impl Session {
         stop: StopSignal,
         frontend: &F,
     ) -> Result<Ending, F::Error> {
+        let mut plan = plan.clone();
+        self.record_accepted(&mut plan);
+        let plan = &plan;
         let run = async |events: Events<'_>| {
             let mut ran = match plan.kind {
                 Kind::Restore => self.execute_restore(plan, &live, stop, events).await,

@@ -13,7 +13,7 @@ use crate::units::{MemberName, Minor, Span, Version};
 pub(crate) trait Approver {
     type Error: From<ApplyError>;
 
-    /// Fails if the plan is not approved.
+    /// Fails unless the plan is approved, with each of its open decisions.
     fn approve(&self, plan: &Plan) -> Result<Approval, Self::Error>;
 
     /// Whether plans are only shown.

@@ -28,12 +28,17 @@ use crate::session::stored::origin::require_signing_key;
 use crate::session::stored::records;
 use crate::spec::capabilities::MemberAccess;
 use crate::state::Run;
-use crate::units::{MemberName, Problem, Timestamp};
+use crate::units::{Invocation, MemberName, Problem, Timestamp};
 
 /// A finished run.
 pub struct Ran {
     pub run: Run,
     pub ending: Ending,
+}
+
+/// Catches the plans that no prompt has seen: a saved one, a later stage, or one of a fleet.
+pub(super) fn require_decided(plan: &Plan) -> Result<(), SessionError> {
+    plan.require_decided(|| Invocation::new(plan.done_by())).map_err(SessionError::Refused)
 }
 
 impl Session {
@@ -47,6 +52,7 @@ impl Session {
     ) -> Result<Ran, SessionError> {
         tracing::debug!("starting the run");
         self.report_timers(events);
+        require_decided(plan)?;
         let lock = self.lock.as_ref().ok_or(SessionError::NotLocked)?;
         if !live.locks.missing.is_empty() {
             return Err(SessionError::HostsNotLocked(Problem::merge(&live.locks.missing)));

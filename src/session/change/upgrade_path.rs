@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use super::frontend::{ApplyError, ApplyProgress, Completed, Frontend};
+use super::run::require_decided;
 use crate::journal::Ending;
 use crate::plan::model::Plan;
 use crate::session::base::context::Session;
@@ -13,6 +14,9 @@ impl Session {
     /// Executes an approved plan, and then its later stages.
     pub(crate) async fn apply_approved<F: Frontend>(&self, planned: Planned, frontend: &F) -> Result<Ending, F::Error> {
         let Planned { mut plan, mut live } = planned;
+        self.accept_decisions(plan.accepted.clone());
+        self.record_accepted(&mut plan);
+        frontend.show_planning(async |_| require_decided(&plan)).await?;
         if plan.is_empty() && self.connector().must_finish_empty_run() {
             frontend.show_planning(async |events| self.connector().finish_run(&live, true, events).await).await?;
         }
@@ -66,6 +70,7 @@ impl Session {
                 live.close().await;
                 return Ok(Ending::Interrupted { signal });
             }
+            self.record_accepted(&mut plan);
             frontend.report(ApplyProgress::NextStage { plan: &plan, completed, shown: &shown });
         }
         if completed.rungs > 0 {

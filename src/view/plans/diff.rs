@@ -470,11 +470,13 @@ fn write_notes(page: &mut Page, plan: &Plan) {
     }
     let checks = plan.checks.iter().filter(|check| check.outcome == CheckOutcome::Warning);
     let checks = checks.map(|check| format!("{} ({})", check.text, check.rule));
-    let notes = merged_notes(&plan.warnings).into_iter().filter(|(_, note)| !note.is(PlanRule::ClientUrls));
+    let warnings = super::decisions::plain_warnings(plan);
+    let notes = merged_notes(&warnings).into_iter().filter(|(_, note)| !note.is(PlanRule::ClientUrls));
     let notes = notes.map(|(text, note)| format!("{text} ({})", note.rule));
     for warning in checks.chain(notes) {
         page.hanging(0, Tone::Warn, "Warning:", &warning);
     }
+    super::decisions::write_decisions(page, plan);
     for note in &plan.notes {
         page.hanging(0, Tone::Plain, "Note:", &format!("{} ({})", note.paragraph().to_plain_text(), note.rule));
     }

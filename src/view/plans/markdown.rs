@@ -107,7 +107,8 @@ fn changes(plan: &Plan) -> Option<String> {
 fn warnings(plan: &Plan) -> Vec<String> {
     let failed_checks = plan.checks.iter().filter(|check| check.outcome == CheckOutcome::Warning);
     let mut warnings: Vec<String> = failed_checks.map(|check| text(&check.text)).collect();
-    warnings.extend(note_sentences(&plan.warnings).iter().map(|note| text(note)));
+    warnings.extend(note_sentences(&super::decisions::plain_warnings(plan)).iter().map(|note| text(note)));
+    warnings.extend(super::decisions::labeled(plan).iter().map(|(label, note)| text(&format!("{label} {note}"))));
     warnings
 }
 

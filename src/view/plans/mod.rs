@@ -2,6 +2,7 @@
 
 pub(in crate::view) mod actions;
 pub(crate) mod choices;
+pub(super) mod decisions;
 pub(crate) mod diff;
 mod first_member;
 mod going_back;

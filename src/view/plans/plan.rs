@@ -33,7 +33,8 @@ pub(crate) fn verbose_plan_text(plan: &Plan, style: Style) -> String {
     super::going_back::write_fates(&mut page, plan);
     write_checks(&mut page, plan);
     page.blank();
-    write_notes(&mut page, "warnings", Tone::Warn, &plan.warnings);
+    write_notes(&mut page, "warnings", Tone::Warn, &super::decisions::plain_warnings(plan));
+    super::decisions::write_decisions(&mut page, plan);
     if !plan.notes.is_empty() {
         write_notes(&mut page, "notes", Tone::Plain, &plan.notes);
     }

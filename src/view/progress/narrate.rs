@@ -151,11 +151,17 @@ impl Narrator {
 
     fn journal_line(&self, line: &Line) -> Vec<ProgressLine> {
         match &line.entry {
-            Entry::RunStarted { run, cluster, plan, who, controller, pid } => {
-                let text = format!(
+            Entry::RunStarted { run, cluster, plan, who, controller, pid, accepted } => {
+                let mut text = format!(
                     "run {run} started on cluster {cluster}, plan {}, by {who} on {controller} (pid {pid})",
                     plan.short()
                 );
+                if !accepted.is_empty() {
+                    text.push_str(&format!(
+                        ", who accepted {}",
+                        crate::units::listed(accepted.iter().map(|rule| rule.as_str()))
+                    ));
+                }
                 vec![said(Tone::Strong, text)]
             }
             // A task without a plan has one step, and its effects describe it.

@@ -260,6 +260,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
             check("options-accepted", CheckOutcome::Later, "the new binary checks 14 options in step 2"),
         ],
         warnings: Vec::new(),
+        accepted: Default::default(),
     }
 }
 

@@ -33,6 +33,7 @@ impl Run {
             who: "alice".to_owned(),
             controller: "ops1".to_owned(),
             pid: 4711,
+            accepted: Vec::new(),
         });
     }
 

@@ -31,7 +31,17 @@ impl Runs {
         let who = String::new();
         let controller = String::new();
         let plan = Sha256([0; 32]);
-        journal.append(Entry::RunStarted { run: id.to_owned(), cluster, plan, who, controller, pid: 1 }).unwrap();
+        journal
+            .append(Entry::RunStarted {
+                run: id.to_owned(),
+                cluster,
+                plan,
+                who,
+                controller,
+                pid: 1,
+                accepted: Vec::new(),
+            })
+            .unwrap();
         for &step in done {
             journal.append(Entry::StepDone { step, leader: None, waited_ms: 0 }).unwrap();
         }
@@ -189,7 +199,9 @@ fn a_creation_is_done_once_its_members_served_together() {
     let who = String::new();
     let controller = String::new();
     let plan = Sha256([0; 32]);
-    journal.append(Entry::RunStarted { run: id, cluster, plan, who, controller, pid: 1 }).unwrap();
+    journal
+        .append(Entry::RunStarted { run: id, cluster, plan, who, controller, pid: 1, accepted: Vec::new() })
+        .unwrap();
     // Started members may have served, unless all were seen to exit.
     let effect = Effect::StartTogether;
     journal.append(Entry::Intent { step: starts, effect: effect.clone() }).unwrap();
