@@ -51,6 +51,7 @@ pub(crate) use pruning::why_not_counted;
 pub(crate) use rename::rename;
 pub(crate) use repository::{Occasion, PendingBackup, Repository};
 pub use restoring::assemble::{Assembled, Assembly, assemble};
+pub(crate) use restoring::carried;
 pub(crate) use restoring::examine::{ExamineBy, Examined, ExaminedV3, examine};
 pub(crate) use restoring::export::{export, export_files};
 pub(crate) use restoring::key_scan::scan_keys;

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use crate::backup::log::Target;
+use crate::plan::model::RestoreChoices;
 use crate::session::RestoreOrigin;
 use crate::units::{Age, Revision, Timestamp};
 
@@ -98,6 +99,32 @@ fn to_rfc_3339(text: &str) -> String {
 
 /// Far below etcd's 63 bits, and exact in every JSON reader.
 const MAX_REVISION_BUMP: u64 = 1_000_000_000_000_000;
+
+/// The options that choose what goes back with the data.
+#[derive(Debug, Args)]
+#[group(id = "going_back")]
+pub(super) struct GoingBackOptions {
+    /// Raise the revision by N, instead of just past the cluster's, so that watchers reload. With 0, it goes back.
+    #[arg(long, value_name = "N", value_parser = parse_bump)]
+    bump_revision: Option<u64>,
+    /// Bring back the older data's leases and their keys, in place of today's. A former holder may get its lock back.
+    #[arg(long)]
+    restore_leases: bool,
+    /// Bring back the older data's users, roles and authentication, in place of today's.
+    #[arg(long)]
+    restore_users: bool,
+}
+
+impl GoingBackOptions {
+    pub(super) fn choices(&self) -> RestoreChoices {
+        RestoreChoices {
+            bump_revision: self.bump_revision,
+            restores_leases: self.restore_leases,
+            restores_users: self.restore_users,
+            skips_backup: false,
+        }
+    }
+}
 
 pub(super) fn parse_bump(text: &str) -> Result<u64, String> {
     let bump = parse_number(text).filter(|bump| *bump <= MAX_REVISION_BUMP);

@@ -19,24 +19,24 @@ use super::{HashKv, KeyChange, Record, Transaction};
 use crate::units::Revision;
 
 /// For a lease that was gone before its TTL could be read. Its keys were then short-lived too.
-const UNKNOWN_TTL: i64 = 60;
+pub(super) const UNKNOWN_TTL: i64 = 60;
 
 /// A key-value message without its value, which decoding skips.
 #[derive(prost::Message)]
-struct Head {
+pub(super) struct Head {
     #[prost(bytes, tag = "1")]
-    key: Vec<u8>,
+    pub key: Vec<u8>,
     #[prost(int64, tag = "6")]
-    lease: i64,
+    pub lease: i64,
 }
 
 /// A value of the `lease` bucket.
 #[derive(prost::Message)]
-struct Lease {
+pub(super) struct Lease {
     #[prost(int64, tag = "1")]
-    id: i64,
+    pub id: i64,
     #[prost(int64, tag = "2")]
-    ttl: i64,
+    pub ttl: i64,
 }
 
 fn effect_of(position: &[u8], lease: i64) -> KeyEffect {
@@ -188,18 +188,14 @@ impl History {
     pub(crate) fn write(&self, compacted: Revision, to: File) -> Result<File, BoltError> {
         let compacted = compacted.max(self.compacted);
         let mut writer = BoltWriter::new(to)?;
-        for (name, bucket) in self.base.bolt.buckets()? {
+        for (name, _) in self.base.bolt.buckets()? {
             if name == b"key" {
                 self.for_each(|position, record, (revision, ended_at)| {
                     let is_kept = revision > compacted || ended_at > compacted;
                     Ok(if is_kept { writer.put(position, record) } else { Ok(()) }?)
                 })?;
             } else {
-                let mut entries = BTreeMap::new();
-                self.base.bolt.for_each(&bucket, |key, value| {
-                    entries.insert(key.to_vec(), value.to_vec());
-                    Ok(())
-                })?;
+                let mut entries = self.base.entries(&name)?;
                 if name == b"lease" {
                     self.update_leases(&mut entries)?;
                 } else if name == b"alarm" && !self.keeps_no_space {

@@ -41,18 +41,29 @@ impl ConditionalPut {
 
     fn operation(&self) -> pb::RequestOp {
         use pb::request_op::Request;
-        let compare = pb::Compare {
-            target: pb::compare::CompareTarget::Mod.into(),
-            key: self.key.clone(),
-            target_union: Some(pb::compare::TargetUnion::ModRevision(self.expected)),
-        };
+        let compare = is_unchanged(&self.key, self.expected);
         let put = pb::PutRequest { key: self.key.clone(), value: self.value.clone(), lease: self.lease };
         let success = vec![pb::RequestOp { request: Some(Request::RequestPut(put)) }];
         pb::RequestOp { request: Some(Request::RequestTxn(pb::TxnRequest { compare: vec![compare], success })) }
     }
 }
 
+fn is_unchanged(key: &[u8], modified: i64) -> pb::Compare {
+    pb::Compare {
+        target: pb::compare::CompareTarget::Mod.into(),
+        key: key.to_vec(),
+        target_union: Some(pb::compare::TargetUnion::ModRevision(modified)),
+    }
+}
+
 impl Client {
+    /// Deletes a key, unless it has been written since revision `modified`.
+    pub(super) async fn delete_unchanged(&self, key: &[u8], modified: i64) -> Result<(), EtcdError> {
+        let deletion = pb::DeleteRangeRequest { key: key.to_vec(), range_end: Vec::new() };
+        let success = vec![pb::RequestOp { request: Some(pb::request_op::Request::RequestDeleteRange(deletion)) }];
+        self.call(rpc::TXN, pb::TxnRequest { compare: vec![is_unchanged(key, modified)], success }).await.map(drop)
+    }
+
     /// Returns the wanted keys of a range, as of a revision that this member has.
     pub(crate) async fn keys_in(
         &self,

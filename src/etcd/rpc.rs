@@ -40,6 +40,8 @@ pub const COMPACT: Method<pb::CompactionRequest, pb::CompactionResponse> = Metho
 
 pub const WATCH: Method<pb::WatchRequest, pb::WatchResponse> = Method::new("Watch", "Watch");
 
+pub const LEASE_GRANT: Method<pb::LeaseGrantRequest, pb::LeaseGrantResponse> = Method::new("Lease", "LeaseGrant");
+pub const LEASE_LEASES: Method<pb::LeaseLeasesRequest, pb::LeaseLeasesResponse> = Method::new("Lease", "LeaseLeases");
 pub const LEASE_TIME_TO_LIVE: Method<pb::LeaseTimeToLiveRequest, pb::LeaseTimeToLiveResponse> =
     Method::new("Lease", "LeaseTimeToLive");
 

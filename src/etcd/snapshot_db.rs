@@ -250,6 +250,36 @@ impl SnapshotDb {
         Ok(serde_json::from_slice::<serde_json::Value>(&entry).is_ok_and(|entry| entry["isLearner"] == true))
     }
 
+    /// Returns the peer URLs of the members that the cluster had.
+    pub(crate) fn peer_urls(&self) -> Result<Vec<String>, BoltError> {
+        #[derive(serde::Deserialize)]
+        struct Member {
+            #[serde(rename = "peerURLs")]
+            peer_urls: Vec<String>,
+        }
+        let members = self.entries(b"members")?.into_values();
+        Ok(members
+            .filter_map(|entry| serde_json::from_slice::<Member>(&entry).ok())
+            .flat_map(|it| it.peer_urls)
+            .collect())
+    }
+
+    /// Returns those of the first `limit` keys that have not been deleted.
+    pub(crate) fn first_keys(&self, limit: usize) -> Result<Vec<pb::KeyValue>, BoltError> {
+        let mut first: BTreeMap<Vec<u8>, Option<pb::KeyValue>> = BTreeMap::new();
+        self.bolt.for_each(&self.keys, |position, record| {
+            let key = super::history::Head::decode(record).map_err(|_| BoltError::Corrupt)?.key;
+            if first.len() < limit || first.last_key_value().is_some_and(|(last, _)| key <= *last) {
+                first.insert(key, pb::KeyValue::decode(record).ok().filter(|_| !is_deletion(position)));
+            }
+            if first.len() > limit {
+                first.pop_last();
+            }
+            Ok(())
+        })?;
+        Ok(first.into_values().flatten().collect())
+    }
+
     fn value(&self, bucket: &str, key: &str) -> Result<Option<Vec<u8>>, BoltError> {
         self.bolt.bucket(bucket)?.map_or(Ok(None), |bucket| self.bolt.get(&bucket, key))
     }

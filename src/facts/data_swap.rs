@@ -42,6 +42,9 @@ pub struct Replacement {
     /// differ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bump_revision: Option<u64>,
+    /// The restored data has today's leases or users, so it cannot be made again from the backup alone.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_holdings: bool,
     /// The members that are started first, together. They are exactly a quorum.
     pub first: Vec<MemberName>,
     /// The other members, started one at a time in this order.
@@ -76,6 +79,14 @@ impl Replacement {
         let is_previous = data.not_put_in_place && !data.set_aside.iter().any(|run| Some(run) == self.id.as_ref());
         let is_later = |run: &String| run.ends_with(".1") && Some(run) > self.id.as_ref();
         self.kind == ReplacementKind::Restore && is_previous && data.set_aside.iter().any(is_later)
+    }
+
+    /// Returns where the data that this replacement has moved aside may be. A mount point stays, and its `member` moves.
+    pub(crate) fn previous_data_in(&self, data: &DataDirFacts) -> Vec<String> {
+        match self.id.as_ref().filter(|id| data.set_aside.contains(id)) {
+            Some(id) => ["", "/member"].map(|unit| format!("{}{unit}.quorate-replaced-{id}", data.path)).into(),
+            None => vec![data.path.clone()],
+        }
     }
 
     /// Returns the ID of the backup in its store.
@@ -180,12 +191,8 @@ pub struct BinaryChange {
     pub kept: String,
 }
 
-/// Returns the command that restores a backup from scratch, with the bump that the first attempt had.
-pub(crate) fn start_over(bump: Option<u64>, backup: &str) -> Invocation {
-    match bump {
-        Some(bump) => quorate!("restore", "-from-scratch", "-bump-revision={bump}", backup),
-        None => quorate!("restore", "-from-scratch", backup),
-    }
+pub(crate) fn start_over(backup: &str) -> Invocation {
+    quorate!("restore", "-from-scratch", backup)
 }
 
 /// Ends the ID of a backup that is restored without its leased keys.

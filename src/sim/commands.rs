@@ -127,8 +127,17 @@ impl Sim {
         let Some(backup) = self.source() else { return Decision::Nothing };
         let packed = |run: &str| self.packed.contains_key(run);
         let input = Input { held: None, ..input };
-        match restore::plan(&RestoreInput { input, backup: &backup, begin, packed: &packed })
-            .and_then(|plan| plan.reviewed(&input))
+        match restore::plan(&RestoreInput {
+            input,
+            backup: &backup,
+            begin,
+            choices: Default::default(),
+            omits_leased_keys: false,
+            is_copy: false,
+            has_leases: false,
+            packed: &packed,
+        })
+        .and_then(|plan| plan.reviewed(&input))
         {
             Ok(plan) => Decision::Plan(Box::new(plan)),
             Err(refusals) => Decision::Refused(refusals),

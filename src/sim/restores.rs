@@ -128,10 +128,12 @@ impl Sim {
                 told_down_to: None,
                 kubernetes: false,
                 without_history: false,
+                has_authentication: false,
                 highest_revision: Revision(0),
                 without_no_space_alarm: false,
             }),
             snapshot_file: None,
+            why_foreign: None,
             bump_revision: None,
             v2: (self.scenario.saves_v2 || !release.v3).then_some(SavedV2 { size: Bytes::mebi(2), keys: None }),
         })

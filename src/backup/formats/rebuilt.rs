@@ -44,7 +44,7 @@ pub(in crate::backup) fn write(
 }
 
 /// Returns the final size, the digest of the database, and that of the whole file.
-fn add_trailer(mut file: File) -> io::Result<(Bytes, Sha256, Sha256)> {
+pub(in crate::backup) fn add_trailer(mut file: File) -> io::Result<(Bytes, Sha256, Sha256)> {
     let mut hash = Hasher::default();
     let mut buffer = vec![0; 256 * 1024];
     file.rewind()?;

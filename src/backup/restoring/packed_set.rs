@@ -58,7 +58,7 @@ pub fn forget(dir: &Path) -> Result<(), BackupError> {
 }
 
 /// Returns the directory of a run's set. The run ID comes from a marker file on a host, so it must not escape `dir`.
-fn run_dir(dir: &Path, run: &str) -> Result<PathBuf, BackupError> {
+pub(super) fn run_dir(dir: &Path, run: &str) -> Result<PathBuf, BackupError> {
     directory::check_id(run)?;
     Ok(dir.join(run))
 }

@@ -11,10 +11,12 @@ use crate::cli::failure::{Failure, session_failure};
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::keys::KeyOptions;
 use crate::cli::session::runtime;
-use crate::cli::source::{SourceOptions, TrustOptions, parse_bump};
+use crate::cli::source::{GoingBackOptions, SourceOptions, TrustOptions};
 use crate::cli::{again, session};
 use crate::facts::data_swap::UNLEASED;
 use crate::plan::commands::restore::Begin;
+use crate::plan::model::RestoreChoices;
+use crate::plan::rules::PlanRule;
 use crate::session::frontend::Frontend;
 use crate::session::restore_keys::KeyRequest;
 use crate::session::{RestoreOrigin, RestoreRequest};
@@ -22,22 +24,24 @@ use crate::units::{BranchId, ClusterName};
 
 /// Restore the cluster from a backup or to a moment, discarding all later writes, or restore only some keys.
 #[derive(Debug, Args)]
+#[command(mut_group("going_back", |group| group.conflicts_with("keys")))]
 pub(in crate::cli) struct RestoreArgs {
     #[command(flatten)]
     source: SourceOptions,
     #[command(flatten)]
     keys: KeyOptions,
     /// With -prefix, -key or -namespace, also reset the keys that have changed. A backup saves their values first.
-    #[arg(long, requires = "keys", conflicts_with_all = ["bump_revision", "from_scratch"])]
+    #[arg(long, requires = "keys", conflicts_with = "from_scratch")]
     overwrite: bool,
     #[command(flatten)]
     trust: TrustOptions,
-    /// Raise the revision by N and mark earlier revisions compacted, so that watchers reload. Kubernetes data gets a
-    /// billion, unless N is 0.
-    #[arg(long, value_name = "N", value_parser = parse_bump, conflicts_with = "keys")]
-    bump_revision: Option<u64>,
-    /// Leave out the keys that have a lease, such as the locks that clients held at the time of the backup.
+    #[command(flatten)]
+    going_back: GoingBackOptions,
+    /// Do not back up the cluster first, as may be necessary if it is damaged.
     #[arg(long, conflicts_with = "keys")]
+    skip_backup: bool,
+    /// Leave out all keys that have a lease, both the backup's and today's.
+    #[arg(long, conflicts_with_all = ["keys", "restore_leases"])]
     without_leased_keys: bool,
     /// Start from scratch, ignoring an earlier restore or rollback. Its data is also moved aside.
     #[arg(long, conflicts_with = "keys")]
@@ -80,7 +84,7 @@ impl Command for RestoreArgs {
 }
 
 fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
-    let bump = args.bump_revision.map(|bump| format!("-bump-revision={bump}"));
+    let choices = RestoreChoices { skips_backup: args.skip_backup, ..args.going_back.choices() };
     let identity_files = args.trust.key_files();
     let mut resume_options = again::identity_options(&identity_files);
     resume_options.extend(args.trust.option());
@@ -105,7 +109,7 @@ fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
     let switches = switches.into_iter().filter(|(is_set, _)| *is_set).map(|(_, name)| name.to_owned());
     let options = switches
         .chain(copy_of)
-        .chain(bump)
+        .chain(choices.options())
         .chain(filter.options())
         .chain(resume_options.clone())
         .chain([source.argument()]);
@@ -120,12 +124,12 @@ fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
         session.chosen_branch = args.branch;
         session.identity_files = identity_files;
         session.allows_unsigned = args.trust.allow_unsigned;
+        session.accept_decisions(args.trust.allow_unsigned.then_some(PlanRule::BackupUnproved));
         let begin = if args.from_scratch { Begin::Anew } else { Begin::GoOn };
         let terminal = TerminalFrontend::new(context, &session, Some(&request)).with_resume_options(&resume_options);
         if filter.is_empty() {
             let copy_of = args.as_copy.then(|| args.copy_of.as_ref().unwrap_or(&session.cluster.name).clone());
-            let request =
-                RestoreRequest { source, begin, bump_revision: args.bump_revision, omits_leased_keys, copy_of };
+            let request = RestoreRequest { source, begin, choices, omits_leased_keys, copy_of };
             return Ok(Exit::of(&session.restore(&request, &terminal).await?));
         }
         let request = KeyRequest { source, filter, overwrites: args.overwrite };

@@ -10,7 +10,7 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::{Failure, session_failure};
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::session::runtime;
-use crate::cli::source::parse_bump;
+use crate::cli::source::GoingBackOptions;
 use crate::cli::{again, session};
 use crate::plan::commands::rollback::{RollbackMethod, RollbackRequest};
 use crate::session::{Planned, RollbackExtras, RollbackPlanned, Session};
@@ -41,10 +41,8 @@ pub(super) struct RollbackOptions {
     /// Give up a restore that cannot finish, and return every member to the data that it had before.
     #[arg(long, conflicts_with_all = ["points", "to", "cancel"])]
     pub undo_restore: bool,
-    /// With -points, raise the revision by N and mark earlier revisions compacted, so that watchers reload. Kubernetes
-    /// data gets a billion, unless N is 0.
-    #[arg(long, value_name = "N", value_parser = parse_bump, requires = "points")]
-    pub bump_revision: Option<u64>,
+    #[command(flatten)]
+    pub(in crate::cli) going_back: GoingBackOptions,
 }
 
 impl Command for RollbackArgs {
@@ -60,12 +58,10 @@ impl Command for RollbackArgs {
 }
 
 fn run(args: &RollbackArgs, context: &Context) -> Result<Exit, Failure> {
-    let RollbackOptions { to, points, cancel, undo_restore, bump_revision } = &args.options;
+    let RollbackOptions { to, points, cancel, undo_restore, going_back } = &args.options;
     let switches = [(points, "-points"), (cancel, "-cancel"), (undo_restore, "-undo-restore")];
     let switches = switches.into_iter().filter(|(is_set, _)| **is_set).map(|(_, name)| name.to_owned());
-    let options = switches
-        .chain(to.as_ref().map(|to| format!("-to={to}")))
-        .chain(bump_revision.map(|bump| format!("-bump-revision={bump}")));
+    let options = switches.chain(to.as_ref().map(|to| format!("-to={to}"))).chain(going_back.choices().options());
     let request = ApprovalRequest {
         planned_by: Some(&["plan", "-rollback"]),
         ..ApprovalRequest::new("rollback", options, &args.run)
@@ -100,7 +96,11 @@ pub(super) async fn make(
     };
     let request = RollbackRequest { to: options.to.clone(), by };
     let screen = &context.screen;
-    let extras = RollbackExtras { bump_revision: options.bump_revision, undoes_restore: options.undo_restore };
+    let choices = options.going_back.choices();
+    if let (Some(option), false) = (choices.options().first(), options.points || options.undo_restore) {
+        return Err(Failure::Usage(format!("{option} requires -points or -undo-restore")));
+    }
+    let extras = RollbackExtras { choices, undoes_restore: options.undo_restore };
     let planned =
         session::observe(context, session, async |events| session.plan_rollback(&request, extras, events).await).await;
     match planned.map_err(|error| session_failure(error, session))? {

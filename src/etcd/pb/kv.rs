@@ -115,15 +115,18 @@ pub mod compare {
 
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct RequestOp {
-    #[prost(oneof = "request_op::Request", tags = "2, 4")]
+    #[prost(oneof = "request_op::Request", tags = "2, 3, 4")]
     pub request: Option<request_op::Request>,
 }
 
 pub mod request_op {
     #[derive(Clone, PartialEq, prost::Oneof)]
+    #[allow(clippy::enum_variant_names, reason = "they are etcd's names")]
     pub enum Request {
         #[prost(message, tag = "2")]
         RequestPut(super::PutRequest),
+        #[prost(message, tag = "3")]
+        RequestDeleteRange(super::DeleteRangeRequest),
         /// 3.3
         #[prost(message, tag = "4")]
         RequestTxn(super::TxnRequest),
@@ -202,6 +205,32 @@ pub mod event {
         Put = 0,
         Delete = 1,
     }
+}
+
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+pub struct LeaseGrantRequest {
+    #[prost(int64, tag = "1")]
+    pub ttl: i64,
+    #[prost(int64, tag = "2")]
+    pub id: i64,
+}
+
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+pub struct LeaseGrantResponse {}
+
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+pub struct LeaseLeasesRequest {}
+
+#[derive(Clone, PartialEq, prost::Message)]
+pub struct LeaseLeasesResponse {
+    #[prost(message, repeated, tag = "2")]
+    pub leases: Vec<LeaseStatus>,
+}
+
+#[derive(Clone, Copy, PartialEq, prost::Message)]
+pub struct LeaseStatus {
+    #[prost(int64, tag = "1")]
+    pub id: i64,
 }
 
 #[derive(Clone, Copy, PartialEq, prost::Message)]

@@ -49,7 +49,7 @@ async fn bump_staged(performer: &Performer<'_>, step: &Step, id: &str) -> Result
     let longest = replacement.first.first().ok_or(step.mismatch())?;
     let point = replacement.members.get(longest).and_then(|member| member.copy_of.as_ref()).ok_or(step.mismatch())?;
     let targets = replacement.members.iter().map(|(name, member)| (name, member.data_dir.as_str())).collect();
-    let order = RevisionBump { amount, source_dir: &point.data, targets, staged_id: Some(id) };
+    let order = RevisionBump { amount, sources: vec![(longest, &point.data)], targets, staged_id: Some(id) };
     performer.bump_revision(step, longest, &order).await
 }
 
@@ -80,6 +80,7 @@ const CLIENT_GRACE: Duration = Duration::from_millis(300);
 /// replaced yet.
 pub async fn stop_all(
     performer: &Performer<'_>,
+    step: &Step,
     members: &[MemberName],
     timeout: Span,
     observer: &mut Observer<'_>,
@@ -91,8 +92,16 @@ pub async fn stop_all(
     if finishes && let Some(reason) = quorum_started_since_plan(performer.plan, running(performer, members).await?) {
         return Ok(EffectResult::refusal(reason, vec![Fix::from(DATA_LOSS_HINT)]));
     }
+    if let (true, Some(host_work), Some(first)) =
+        (performer.plan.undoes_restore, performer.world.host_work, members.first())
+    {
+        host_work.read_holdings(&performer.turn(step, first)).await?;
+    }
     let (observation, pids) = tokio::join!(observer.observation(&[], false), find_pids(performer, members));
     let leader = observation.leader().cloned();
+    if let Some(refused) = check_bump_suffices(performer, leader.as_ref()).await? {
+        return Ok(refused);
+    }
     for name in members {
         performer.world.member(name)?.client.close().await;
         observer.forget(name);
@@ -135,6 +144,24 @@ pub async fn stop_all(
     errors.extend(restart_stopped(performer, &stopped).await);
     let Problem { observed, fixes, .. } = Problem::merge(&errors);
     Ok(EffectResult::failure(observed, Vec::new(), fixes, None))
+}
+
+/// The bump was chosen when the plan was made, and clients have gone on writing.
+async fn check_bump_suffices(
+    performer: &Performer<'_>,
+    leader: Option<&MemberName>,
+) -> Result<Option<EffectResult>, ExecuteError> {
+    let is_resumed = performer.plan.replacement().is_some_and(|replacement| replacement.id.is_some());
+    let (Some(bumped), Some(leader), false) = (performer.bumped_to, leader, is_resumed) else { return Ok(None) };
+    let Ok(status) = performer.world.member(leader)?.client.status().await else { return Ok(None) };
+    Ok((status.revision >= bumped).then(|| {
+        let reason =
+            format!("the cluster has reached revision {}, but the bump only leads to {bumped}", status.revision);
+        EffectResult::refusal(
+            reason,
+            vec![Fix::from("leave out -bump-revision, or give a larger one. No member was stopped")],
+        )
+    }))
 }
 
 async fn running(performer: &Performer<'_>, members: &[MemberName]) -> Result<usize, ExecuteError> {
@@ -185,6 +212,9 @@ async fn stop_one(
     timeout: Span,
 ) -> Result<StopOutcome, ExecuteError> {
     let member = performer.world.member(name)?;
+    if let Some(host_work) = performer.world.host_work {
+        host_work.stop_following(name).await;
+    }
     // If the disk has filled up since the data was staged, the member would not start again with any data.
     let stop = member.runtime.stop(timeout.duration(), Room::ForStart);
     tokio::select! {
@@ -268,6 +298,7 @@ pub async fn mark(performer: &Performer<'_>, step: &Step, replacement: &Replacem
     }
     let replacement = Replacement {
         id: Some(replacement_id(performer, replacement.id.as_deref()).to_owned()),
+        has_holdings: replacement.has_holdings || performer.has_carried,
         ..replacement.clone()
     };
     let marker =
@@ -337,8 +368,40 @@ pub async fn replace_binary(
     }
 }
 
-/// Removes the marker files and any unused copies, once all members are serving.
-pub async fn end(performer: &Performer<'_>, members: &BTreeMap<MemberName, MemberReplacement>) -> Performed {
+/// Starts the members, and gives them the leased keys that changed while their data was staged.
+pub async fn start(
+    performer: &Performer<'_>,
+    step: &Step,
+    members: &[MemberName],
+    observer: &mut Observer<'_>,
+) -> Performed {
+    let mut starting = std::pin::pin!(performer.start_together(members, observer));
+    let (Some(host_work), Some(first)) = (performer.world.host_work, members.first()) else { return starting.await };
+    // A start is watched for a while after the member serves, and clients are back by then.
+    let turn = performer.turn(step, first);
+    let mut replaying = host_work.replay_late_changes(&turn);
+    tokio::select! {
+        started = &mut starting => {
+            if matches!(started, Ok(EffectResult::Done { .. })) {
+                replaying.await;
+            }
+            started
+        }
+        () = &mut replaying => starting.await,
+    }
+}
+
+/// Removes the marker files and any unused copies. They keep an undone restore unfinished until its data is bumped too.
+pub async fn end(
+    performer: &Performer<'_>,
+    step: &Step,
+    members: &BTreeMap<MemberName, MemberReplacement>,
+) -> Performed {
+    if let (true, Some(amount)) = (performer.plan.undoes_restore, performer.plan.bump_without_marker) {
+        let targets: Vec<_> = members.iter().map(|(name, member)| (name, member.data_dir.as_str())).collect();
+        let order = RevisionBump { amount, sources: targets.clone(), targets, staged_id: None };
+        performer.bump_revision(step, members.keys().next().ok_or(step.mismatch())?, &order).await?;
+    }
     let each = members.iter().map(async |(name, member)| {
         let host = performer.world.member(name)?.host;
         Ok::<_, ExecuteError>(host.unmark_replacement(paths(member)).await?)

@@ -76,6 +76,8 @@ pub struct Performer<'a> {
 
     /// What the test restore of this run has found.
     test_restored: Option<ExaminedV3>,
+    /// This run has given the restored data today's leases or users.
+    has_carried: bool,
     /// The revision that this run has bumped the restored data to. A nightly job may have replaced the file since.
     bumped_to: Option<crate::units::Revision>,
 }
@@ -102,6 +104,7 @@ impl<'a> Performer<'a> {
             logs: Logs::default(),
             early_backup: None,
             test_restored: None,
+            has_carried: false,
             bumped_to: None,
         }
     }
@@ -210,7 +213,7 @@ impl<'a> Performer<'a> {
             Work::CompareRestored(backup) => {
                 compare::across_elections(self.world, async || restore::compare(self, backup).await).await
             }
-            Work::StopAll(members, timeout) => data_swap::stop_all(self, members, timeout, observer).await,
+            Work::StopAll(members, timeout) => data_swap::stop_all(self, step, members, timeout, observer).await,
             Work::MarkReplacement(replacement) => data_swap::mark(self, step, replacement).await,
             Work::ReplaceData(action) => match effect {
                 Effect::ReplaceBinary { .. } => data_swap::replace_binary(self, action, observer).await,
@@ -220,12 +223,12 @@ impl<'a> Performer<'a> {
                 Effect::ReplaceBinary { .. } => data_swap::replace_binary(self, action, observer).await,
                 _ => data_swap::revert(self, action).await,
             },
-            Work::EndReplacement(members) => data_swap::end(self, members).await,
+            Work::EndReplacement(members) => data_swap::end(self, step, members).await,
             Work::InstallMember(action) => {
                 self.world.backups.install(self.run, action).await.map(|()| done(Detail::Nothing))
             }
             Work::CreateMember(action) => self.create(action).await,
-            Work::StartTogether(members) => self.start_together(members, observer).await,
+            Work::StartTogether(members) => data_swap::start(self, step, members, observer).await,
             Work::Membership(action) => match effect {
                 Effect::Membership { operation, .. } => {
                     membership::perform(self, step, action, *operation, observer).await
@@ -254,6 +257,10 @@ impl<'a> Performer<'a> {
         }
     }
 
+    fn turn<'t>(&'t self, step: &Step, member: &'t MemberName) -> Turn<'t> {
+        Turn { plan: self.plan, run: self.run, step: step.id, member, events: self.events }
+    }
+
     /// `source` is the member whose host has the database.
     async fn bump_revision(
         &self,
@@ -261,7 +268,7 @@ impl<'a> Performer<'a> {
         source: &MemberName,
         order: &RevisionBump<'_>,
     ) -> Result<(), ExecuteError> {
-        let turn = Turn { plan: self.plan, run: self.run, step: step.id, member: source, events: self.events };
+        let turn = self.turn(step, source);
         let revision = self.world.host_work.ok_or(step.mismatch())?.bump_revision(&turn, order).await?;
         self.notice(format!("the revision is bumped to {revision}"));
         Ok(())
@@ -318,7 +325,7 @@ impl<'a> Performer<'a> {
         operation: &Operation,
         observer: &mut Observer<'_>,
     ) -> Performed {
-        let turn = Turn { plan: self.plan, run: self.run, step: step.id, member, events: self.events };
+        let turn = self.turn(step, member);
         observer.forget(member);
         match (self.world.host_work, operation) {
             (Some(work), Operation::Hook(call)) => work.run_hook(&turn, call).await,

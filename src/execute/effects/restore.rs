@@ -7,6 +7,7 @@ use crate::backup::{Assembled, BackupError, BackupFile, ExamineBy, ExaminedV3, v
 use crate::erased::join_all;
 use crate::etcd::snapshot::read_trailer;
 use crate::etcd::{Consistency, EtcdAdmin, EtcdError, KeyDigest, SnapshotDb};
+use crate::execute::effects::take_backup::EarlyBackup;
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::interfaces::environment::OpenBackup;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
@@ -18,6 +19,7 @@ use crate::plan::base::layout;
 use crate::plan::model::{Action, Plan, RestoreAction, RestoreMember, RestoreSource, Step};
 use crate::plan::preconditions::data_swap::offer_of_undo;
 use crate::runtime::{Identity, RestoreFrom, RestoreRequest, Site, StagedRestore};
+use crate::spec::model::Verify;
 use crate::units::{Bytes, MemberName, Revision, fix, quorate};
 
 /// How often to compare the members with each other when the backup has no reference digest. Clients may write in
@@ -38,7 +40,42 @@ pub async fn assemble_all(performer: &Performer<'_>, action: &RestoreAction) -> 
 }
 
 /// Stages the restored data on all hosts in parallel. A deferred test restore runs meanwhile, and must pass too.
+/// So does the backup of the cluster that is replaced.
 pub async fn stage_all(performer: &mut Performer<'_>, step: &Step, action: &RestoreAction) -> Performed {
+    let (staged, backup) = {
+        let mut staging = std::pin::pin!(carry_and_stage(performer, step, action));
+        let mut backup = std::pin::pin!(EarlyBackup::take(performer, step));
+        tokio::select! {
+            staged = &mut staging => (staged?, backup.await),
+            backup = &mut backup => (staging.await?, backup),
+        }
+    };
+    performer.early_backup = backup;
+    performer.has_carried = staged.has_carried;
+    performer.bumped_to = staged.bumped_to;
+    performer.test_restored = staged.test_restored;
+    Ok(done(staged.detail))
+}
+
+/// What the later steps need to know about the staged data.
+struct Staged {
+    has_carried: bool,
+    bumped_to: Option<Revision>,
+    test_restored: Option<ExaminedV3>,
+    detail: Detail,
+}
+
+async fn carry_and_stage(
+    performer: &Performer<'_>,
+    step: &Step,
+    action: &RestoreAction,
+) -> Result<Staged, ExecuteError> {
+    let has_carried = match (performer.world.host_work, action.members.keys().next()) {
+        (Some(work), Some(first)) => {
+            work.carry_over(&performer.turn(step, first), restore_id(performer, action)).await?
+        }
+        _ => false,
+    };
     let restore = performer.world.backups.opened(&action.backup)?;
     let set = match action.means {
         RestoreMeans::ForceNewCluster => performer.world.backups.assembled(restore_id(performer, action), action)?,
@@ -47,19 +84,19 @@ pub async fn stage_all(performer: &mut Performer<'_>, step: &Step, action: &Rest
     let peers: Vec<(MemberName, Vec<String>)> =
         action.members.iter().map(|(name, member)| (name.clone(), member.peer_urls.clone())).collect();
     let bump = bump(performer, restore).await?;
-    performer.bumped_to = bump.as_ref().map(|bump| bump.target);
+    let bumped_to = bump.as_ref().map(|bump| bump.target);
     let bump_revision = bump.map(|bump| bump.argument);
     let stager = Stager { performer, step, action, restore, set: set.as_deref(), peers: &peers, bump_revision };
     let each = action
         .members
         .iter()
         .map(async |(name, member)| Ok::<_, ExecuteError>((name, stager.stage(name, member).await?)));
-    let (all_staged, tested) = tokio::join!(join_all(each), stager.test_restore());
+    let (all_staged, tested) = tokio::join!(join_all(each), stager.test_restore(has_carried));
     if tested.is_err() || all_staged.iter().any(Result::is_err) {
         // Damage explains any other error.
         performer.world.backups.verify_opened(&action.backup).await?;
     }
-    performer.test_restored = tested?;
+    let test_restored = tested?;
     let mut size = 0;
     let mut already = 0;
     for staged in all_staged {
@@ -73,7 +110,12 @@ pub async fn stage_all(performer: &mut Performer<'_>, step: &Step, action: &Rest
         size += staged.size.0;
         already += u32::from(staged.already);
     }
-    Ok(done(Detail::DataReady { size: Bytes(size), already }))
+    Ok(Staged { has_carried, bumped_to, test_restored, detail: Detail::DataReady { size: Bytes(size), already } })
+}
+
+/// The plan's test restore says nothing about a snapshot that the run has edited.
+fn is_tested_in_run(plan: &Plan, has_carried: bool) -> bool {
+    plan.defers_test_restore || (has_carried && plan.declared.backup.verify == Verify::Restore)
 }
 
 /// A revision bump, computed for one snapshot.
@@ -105,8 +147,8 @@ struct Stager<'a> {
 }
 
 impl Stager<'_> {
-    async fn test_restore(&self) -> Result<Option<ExaminedV3>, ExecuteError> {
-        if !self.performer.plan.defers_test_restore {
+    async fn test_restore(&self, has_carried: bool) -> Result<Option<ExaminedV3>, ExecuteError> {
+        if !is_tested_in_run(self.performer.plan, has_carried) {
             return Ok(None);
         }
         (self.performer.events)(Event::slow_operation(self.step.id, "test restore", None));
@@ -180,7 +222,7 @@ pub async fn compare(performer: &Performer<'_>, backup: &RestoreSource) -> Perfo
     if let Some(reason) = find_former_member(performer).await? {
         return Ok(backup_mismatch(performer, reason));
     }
-    if performer.plan.defers_test_restore {
+    if is_tested_in_run(performer.plan, performer.has_carried) {
         examined.v3 = match &performer.test_restored {
             Some(tested) if tested.keys.is_some() => Some(tested.clone()),
             Some(tested) if all_have_hash(&clients, tested, bumped).await => {

@@ -26,7 +26,7 @@ const MAX_EARLY_AGE: Duration = Duration::from_secs(5);
 /// A larger backup might be too old before it is done.
 const MAX_EARLY_SIZE: Bytes = Bytes::mebi(32);
 
-/// A backup that was taken while the release was staged. Only its own step stores it and prunes others, so a run that fails
+/// A backup that was taken while a release or restored data was staged. Only its own step stores it and prunes others, so a run that fails
 /// before that changes nothing in the store.
 pub(super) struct EarlyBackup<'a> {
     backup: VerifiedBackup,
@@ -45,15 +45,20 @@ impl<'a> EarlyBackup<'a> {
         Some(Self { backup, age })
     }
 
-    fn if_fresh(self) -> Option<VerifiedBackup> {
-        (self.age.wall_elapsed()? <= MAX_EARLY_AGE).then_some(self.backup)
+    /// A restore discards the writes that are made meanwhile in any case, and should not wait for a second backup.
+    fn if_fresh(self, plan: &Plan) -> Option<VerifiedBackup> {
+        (plan.kind().restores() || self.age.wall_elapsed()? <= MAX_EARLY_AGE).then_some(self.backup)
     }
 }
 
 /// Returns the backup that can be taken during `staging`: it is quick, needs no staged tool, and no step in between
 /// changes a key.
 fn due_after<'p>(plan: &'p Plan, staging: &Step) -> Option<&'p BackupAction> {
-    if plan.summary.db_size? > MAX_EARLY_SIZE {
+    let is_due = match plan.kind().restores() {
+        true => matches!(staging.action, Action::LayRestored(_)),
+        false => plan.summary.db_size? <= MAX_EARLY_SIZE,
+    };
+    if !is_due {
         return None;
     }
     for step in plan.steps().skip_while(|step| step.id != staging.id).skip(1) {
@@ -78,7 +83,7 @@ pub async fn take(performer: &mut Performer<'_>, step: &Step, action: &BackupAct
     }
     let last_reported = Mutex::new(u64::MAX);
     let progress = |progress: Progress| report_progress(world, events, step, action, progress, &last_reported);
-    let early = performer.early_backup.take().and_then(EarlyBackup::if_fresh);
+    let early = performer.early_backup.take().and_then(|early| early.if_fresh(performer.plan));
     let has_failed = Cell::new(false);
     let backup = async {
         let taken = world.backups.take(performer.plan, performer.run, action, early, &progress).await;
@@ -160,7 +165,8 @@ async fn check_removed_members(
     let summary = &performer.plan.summary;
     let by_database = |version: &Version| performer.world.knowledge.features(version).has(Feature::MembersByDatabase);
     let changes = by_database(&summary.to) && summary.from.as_ref().is_some_and(|from| !by_database(from));
-    if action.v3.is_none() || !changes {
+    // A restore replaces the member list.
+    if action.v3.is_none() || !changes || performer.plan.kind().restores() {
         return Ok(None);
     }
     let listed = performer.world.member(&action.member)?.client.member_list().await?;

@@ -88,6 +88,14 @@ impl Engine<'_> {
         Invocation::new(self.plan.finished_by())
     }
 
+    /// A cluster may need a restore because it is too damaged to be backed up.
+    pub(super) fn hint_to_skip_backup(&self, id: StepId) -> Option<Fix> {
+        let is_backup = matches!(self.plan.step(id)?.action, Action::Backup(_));
+        let command = self.command().with_args(["-skip-backup".to_owned()]);
+        (is_backup && self.plan.kind().restores())
+            .then(|| fix!("or restore without this backup, which only moves today's data aside: ", command))
+    }
+
     /// Returns the final hint of most failures.
     pub(super) fn rerun_hint(&self) -> Fix {
         fix!("then run ", self.command(), " again to continue from the current state")

@@ -427,6 +427,7 @@ impl<'p> Engine<'p> {
                     failure.fixes.push(fix!("fix the cause of this error"));
                 }
                 failure.fixes.push(self.rerun_hint());
+                failure.fixes.extend(self.hint_to_skip_backup(id));
             }
         }
         self.ended(id, failure, None)

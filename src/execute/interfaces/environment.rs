@@ -186,7 +186,16 @@ pub(crate) trait HostWork: Send + Sync {
     async fn drop_clients(&self, member: &MemberName, pid: u32) -> bool;
     /// Returns the ID under which the member serves, by whichever API it has.
     async fn served_id(&self, member: &MemberName) -> Result<MemberId, ExecuteError>;
-    /// Returns the new revision.
+    /// Gives the opened backup today's holdings, as the plan says, and stores the result under the ID of `run`. Returns false
+    /// if that changes nothing.
+    async fn carry_over(&self, turn: &Turn<'_>, run: &str) -> Result<bool, ExecuteError>;
+    /// Reads today's holdings, for a database that is edited only after the members have stopped.
+    async fn read_holdings(&self, turn: &Turn<'_>) -> Result<(), ExecuteError>;
+    /// Ends what follows the holdings on this member, which is about to stop.
+    async fn stop_following(&self, member: &MemberName);
+    /// Repeats the changes of leased keys since the holdings were read, as soon as the new cluster serves.
+    async fn replay_late_changes(&self, turn: &Turn<'_>);
+    /// Also carries today's holdings over, if the plan says so. Returns the new revision.
     async fn bump_revision(&self, turn: &Turn<'_>, order: &RevisionBump<'_>) -> Result<Revision, ExecuteError>;
     /// Returns those of `among` that a snapshot of the member lists as learners.
     async fn stored_learners(&self, turn: &Turn<'_>, among: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError>;
@@ -200,10 +209,11 @@ pub(crate) trait HostWork: Send + Sync {
     ) -> Result<Option<String>, ExecuteError>;
 }
 
-/// Gives members the database in `source_dir`, with a higher revision.
+/// Gives members the newest of the databases in `sources`, with a higher revision.
 pub(crate) struct RevisionBump<'a> {
     pub amount: u64,
-    pub source_dir: &'a str,
+    /// Each member with a directory on its host.
+    pub sources: Vec<(&'a MemberName, &'a str)>,
     /// Each member with its data directory.
     pub targets: Vec<(&'a MemberName, &'a str)>,
     /// Set if their staged copies get the database, and not their data.

@@ -67,6 +67,8 @@ pub enum ExecuteError {
     NoPassword { user: String },
     #[error("the host of {from} cannot connect to {member} at {url} as a peer: {problem}")]
     PeerUnreachable { member: MemberName, from: MemberName, url: String, problem: String },
+    #[error("cannot read today's leases and users, which the older data should get: {why}")]
+    HoldingsUnread { why: String },
     #[error("this kind of plan is not allowed to stop all members at once")]
     MayNotStopAll,
     #[error("cannot write the marker file next to the data directories: {reason}")]
@@ -99,12 +101,14 @@ impl Hinted for ExecuteError {
             Self::Etcd(error) => error.fixes(),
             Self::State(error) => error.fixes(),
             Self::Backup(error) => error.fixes(),
+            Self::HoldingsUnread { .. } => vec![Fix::from(
+                "to go ahead with those of the older data, add -restore-leases and -restore-users. A former holder may then \
+                 get its lock back, and deleted users work again",
+            )],
             _ => Vec::new(),
         }
     }
 }
-
-impl ExecuteError {}
 
 impl crate::plan::model::Step {
     /// Returns the error for an effect that this step's action does not have.

@@ -89,9 +89,9 @@ impl Backups for World {
     }
 
     fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError> {
-        let restore = restore_of(self, id)?;
-        let trailer = restore.opened.kept.manifest.v3.as_ref().map(|v3| v3.sha256);
-        Ok(OpenBackup { snapshot: restore.opened.snapshot.as_ref(), trailer, examined: &restore.examined })
+        let (opened, examined) = restore_of(self, id)?.current();
+        let trailer = opened.kept.manifest.v3.as_ref().map(|v3| v3.sha256);
+        Ok(OpenBackup { snapshot: opened.snapshot.as_ref(), trailer, examined })
     }
 
     async fn verify_opened(&self, id: &str) -> Result<(), ExecuteError> {
@@ -101,7 +101,7 @@ impl Backups for World {
     async fn examine(&self, id: &str, by: ExamineBy) -> Result<Examined, ExecuteError> {
         let mut tools = local_tools(self, &self.cluster.version)?;
         tools.login = tools.login.or_else(|| self.members.values().find_map(|member| member.client.login().cloned()));
-        Ok(examine(by, &restore_of(self, id)?.opened, &tools, &self.scratch_dir).await?)
+        Ok(examine(by, restore_of(self, id)?.current().0, &tools, &self.scratch_dir).await?)
     }
 
     async fn assemble(&self, run: &str, action: &RestoreAction) -> Result<Vec<Assembled>, ExecuteError> {

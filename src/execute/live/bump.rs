@@ -2,39 +2,35 @@
 
 use crate::backup::BackupError;
 use crate::erased::{join_all, tasks};
-use crate::etcd::SnapshotDb;
+use crate::etcd::{DatabaseEdit, SnapshotDb};
 use crate::execute::interfaces::environment::{RevisionBump, Turn};
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::interfaces::event::Event;
+use crate::execute::live::holdings::{self, copy_database};
 use crate::execute::live::world::World;
 use crate::host::TRANSFER_STALL;
-use crate::observe::data_check::{self, ReadError};
-use crate::runtime::RuntimeError;
 use crate::runtime::database_file::{NewDatabase, replace_database};
 use crate::units::{Bytes, Hasher, Revision, Sha256};
 
-/// The database of `turn.member` is the source. Every target gets the same file, because members that differ in a revision would
-/// go on to store different data.
+/// Every target gets the same file, because members that differ in a revision would go on to store different data.
 pub(super) async fn bump(world: &World, turn: &Turn<'_>, order: &RevisionBump<'_>) -> Result<Revision, ExecuteError> {
     (turn.events)(Event::slow_operation(turn.step, "bumping the revision", None));
     let scratch = &world.scratch_dir;
     let local_error = |error: std::io::Error| BackupError::file(scratch, &error);
-    let source = &world.member(turn.member)?.host;
-    let original = match data_check::copy_database(source, order.source_dir, scratch).await {
-        Ok(Some(original)) => original,
-        Ok(None) => {
-            let reason = format!("its database cannot be read on the host of {}", turn.member);
-            return Err(BackupError::File { path: order.source_dir.into(), reason }.into());
-        }
-        Err(ReadError::Host(error)) => return Err(RuntimeError::from(error).into()),
-        Err(ReadError::Local(error)) => return Err(local_error(error).into()),
-    };
+    let copies = join_all(order.sources.iter().map(|(name, dir)| copy_database(world, name, dir))).await;
+    let copies = copies.into_iter().collect::<Result<Vec<_>, _>>()?;
+    let (original, applied) = copies.into_iter().max_by_key(|(_, applied)| *applied).ok_or(ExecuteError::NoCluster)?;
+
+    let holdings = holdings::brought_forward(world, turn, original.path()).await?;
     let bumped = tempfile::NamedTempFile::new_in(scratch).map_err(local_error)?;
     let output = bumped.reopen().map_err(local_error)?;
-    let amount = order.amount;
-    let edit = move |db: &SnapshotDb| Ok((db.write_bumped(amount, output)?, db.applied_index()?));
+    let bump = Some(order.amount);
+    let edit = move |db: &SnapshotDb| {
+        let holdings = holdings.as_ref().map(|(old, new)| (old, new));
+        db.write_edited(&DatabaseEdit { holdings, bump, is_bumped_later: false }, output)
+    };
     let edited = SnapshotDb::read(original.path(), edit).await;
-    let (revision, applied) = edited.map_err(|error| BackupError::not_a_snapshot(order.source_dir, &error))?;
+    let revision = edited.map_err(|error| BackupError::not_a_snapshot(original.path(), &error))?;
     drop(original);
 
     let written = bumped.reopen().map_err(local_error)?;

@@ -4,6 +4,7 @@ mod backups;
 mod bump;
 mod certificates;
 mod clients;
+mod holdings;
 mod hooks;
 pub(super) mod issuing;
 mod kubeadm;
@@ -229,6 +230,22 @@ impl HostWork for World {
             true => client.status().await?.member_id,
             false => client.v2_status().await?.member_id,
         })
+    }
+
+    async fn carry_over(&self, turn: &Turn<'_>, run: &str) -> Result<bool, ExecuteError> {
+        holdings::carry_into_backup(self, turn, run).await
+    }
+
+    async fn read_holdings(&self, turn: &Turn<'_>) -> Result<(), ExecuteError> {
+        holdings::read_today(self, turn, true).await.map(drop)
+    }
+
+    async fn stop_following(&self, member: &MemberName) {
+        holdings::stop_following(self, member).await;
+    }
+
+    async fn replay_late_changes(&self, turn: &Turn<'_>) {
+        holdings::replay_late_changes(self, turn).await;
     }
 
     async fn bump_revision(&self, turn: &Turn<'_>, order: &RevisionBump<'_>) -> Result<Revision, ExecuteError> {

@@ -50,6 +50,16 @@ pub struct World {
     /// The members whose unit was already stopped, disabled or masked when the plan was made.
     pub(crate) units_out_of_service: Vec<MemberName>,
     pub(crate) signed_ahead: crate::execute::live::issuing::SignedAhead,
+    pub(crate) today: tokio::sync::OnceCell<Today>,
+}
+
+/// What clients held in the cluster whose data a run replaces.
+pub(crate) struct Today {
+    /// The member that it was read from.
+    pub member: MemberName,
+    pub holdings: crate::etcd::Holdings,
+    /// Has the changes of leased keys since.
+    pub watch: Option<crate::etcd::LeaseWatch>,
 }
 
 /// A backup that was opened for a restore.
@@ -61,6 +71,15 @@ pub struct RestoreWorld {
     /// Where data directories that were assembled from v2 backups are kept until they are installed. Each run has a
     /// subdirectory.
     pub packed_dir: PathBuf,
+    /// The backup with today's holdings, once this run has made that.
+    pub(crate) carried: std::sync::OnceLock<(Opened, Examined)>,
+}
+
+impl RestoreWorld {
+    /// Returns what the members get.
+    pub(super) fn current(&self) -> (&Opened, &Examined) {
+        self.carried.get().map_or((&self.opened, &self.examined), |(opened, examined)| (opened, examined))
+    }
 }
 
 /// One member's connections.
@@ -75,8 +94,6 @@ pub struct MemberWorld {
     /// Suspends the availability probe for this member.
     pub quiet: Quiet,
 }
-
-impl MemberWorld {}
 
 impl World {
     pub fn member(&self, name: &MemberName) -> Result<&MemberWorld, ExecuteError> {

@@ -393,6 +393,7 @@ fn readding_m1() -> Replacement {
         over: None,
         source: String::new(),
         bump_revision: None,
+        has_holdings: false,
         first: Vec::new(),
         then: Vec::new(),
         member_list: listed().to_vec(),

@@ -42,7 +42,7 @@ fn finish_restore(input: &DiagnosisInput<'_>, survey: &Survey<'_>, note: &Replac
         steps.push(CureStep::command(quorate!("restore", note.backup())));
         return Cure::of(steps).risk(NO_START_BY_HAND);
     }
-    steps.push(CureStep::command(start_over(note.bump_revision, note.backup())));
+    steps.push(CureStep::command(start_over(note.backup())));
     let risk = "A member has lost its restored data, so all get it again. Writes since the first attempt are lost.";
     Cure::of(steps).when(UNLESS_UNMOUNTED).risk(risk)
 }

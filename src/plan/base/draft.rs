@@ -118,6 +118,8 @@ impl Draft {
             unfinished_moves: Vec::new(),
             defers_test_restore: false,
             bump_without_marker: None,
+            carry: None,
+            restore_choices: Default::default(),
             undoes_restore: false,
             former_members: Vec::new(),
             client_urls: None,

@@ -32,9 +32,11 @@ impl Plan {
         self.open_decisions().map(|note| note.rule.clone()).collect()
     }
 
-    /// Records those of the rules that the plan has a decision for.
+    /// Records those of the rules that the plan has a decision for. `-bump-revision=0` counts as one.
     pub(crate) fn accept(&mut self, rules: &BTreeSet<RuleId>) {
         let open = self.open_rules();
+        let by_option = (self.restore_choices.bump_revision == Some(0)).then(|| PlanRule::RevisionsGoBack.into());
+        self.accepted.extend(by_option.filter(|rule| open.contains(rule)));
         self.accepted.extend(open.intersection(rules).cloned());
     }
 

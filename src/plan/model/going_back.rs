@@ -1,9 +1,29 @@
 //! What each way back takes back in time, and what it leaves as it is today.
 //!
-//! The rule behind the table: only what etcd keeps in its data goes back with the data. How the members are reached and whom they
-//! trust never does, because today's clients depend on it, and a retired CA or a plain port must not return.
+//! The rule behind the table: only the data goes back. What clients hold, how the members are reached and whom they trust does
+//! not, because today's clients depend on it, and a retired CA, a plain port or a deleted user must not return.
+
+use serde::{Deserialize, Serialize};
 
 use super::{Action, Plan, PlanKind, Work};
+use crate::units::{MemberName, Timestamp};
+
+/// What older data gets from today's cluster before it serves.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Carry {
+    /// The leases, and the keys that have one.
+    pub leases: bool,
+    /// The users, the roles, and whether authentication is on.
+    pub users: bool,
+    /// The member of a quorum that they are read from. Without one, leases that are shorter than the age of the data are left
+    /// out, and the users come from the members' files.
+    pub source: Option<MemberName>,
+    /// The spec or a member shows that today's cluster uses authentication.
+    pub uses_authentication: bool,
+    /// When the older data was current.
+    pub data_of: Timestamp,
+}
 
 /// A way to return a cluster to an earlier version or to earlier data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,6 +42,7 @@ pub(crate) enum WayBack {
 pub(crate) enum ClusterPart {
     Data,
     Revisions,
+    Leases,
     Members,
     Addresses,
     Certificates,
@@ -54,10 +75,10 @@ impl WayBack {
 
     /// Returns the most that can happen to a part. [`Plan::fate_of`] knows what a plan really does.
     pub fn fate_of(self, part: ClusterPart) -> Fate {
-        use ClusterPart::{Addresses, Certificates, Data, Members, Options, Paths, Revisions, Tools, Users};
+        use ClusterPart::{Addresses, Certificates, Data, Leases, Members, Options, Paths, Revisions, Tools, Users};
         match (part, self) {
-            (Data | Revisions | Users, _) if self.rewinds_data() => Fate::GoesBack,
-            (Data | Revisions | Users, _) => Fate::Stays,
+            (Data | Revisions | Leases | Users, _) if self.rewinds_data() => Fate::GoesBack,
+            (Data | Revisions | Leases | Users, _) => Fate::Stays,
             (Members | Addresses | Certificates | Options, Self::Rebuild) => Fate::AsDeclared,
             (Members, Self::Restore | Self::Recovery) => Fate::AsDeclared,
             // Rollback points have the member list, so they are refused if it has changed.
@@ -70,9 +91,10 @@ impl WayBack {
 }
 
 impl ClusterPart {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Data,
         Self::Revisions,
+        Self::Leases,
         Self::Members,
         Self::Addresses,
         Self::Certificates,
@@ -125,6 +147,10 @@ impl Plan {
         let replaces_tools = self.all_work().any(|work| matches!(work, Work::ReplaceTools(_)));
         match (way.fate_of(part), part) {
             (Fate::GoesBack, ClusterPart::Revisions) if self.revision_bump().is_some() => Fate::Bumped,
+            (Fate::GoesBack, ClusterPart::Leases) if self.carry.as_ref().is_some_and(|carry| carry.leases) => {
+                Fate::Stays
+            }
+            (Fate::GoesBack, ClusterPart::Users) if self.keeps_users() => Fate::Stays,
             (Fate::GoesBack, ClusterPart::Users) if self.declared.auth.is_some() => Fate::AsDeclared,
             (Fate::GoesBack, ClusterPart::Options) if !self.steps().any(|step| edits_options(&step.action)) => {
                 Fate::Stays
@@ -132,6 +158,11 @@ impl Plan {
             (Fate::GoesBack, ClusterPart::Tools) if !replaces_tools && !self.updates_tools_later() => Fate::Stays,
             (fate, _) => fate,
         }
+    }
+
+    /// The files of members without a quorum may be outdated, so declared users are set as well then.
+    fn keeps_users(&self) -> bool {
+        self.carry.as_ref().is_some_and(|carry| carry.users && (carry.source.is_some() || self.declared.auth.is_none()))
     }
 
     fn updates_tools_later(&self) -> bool {

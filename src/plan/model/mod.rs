@@ -33,7 +33,7 @@ pub(crate) use data_move::{DataLocation, DataMove, UnfinishedMove};
 pub(crate) use decisions::accept_options;
 pub(crate) use first_member::{FirstMemberHold, PausedPass};
 pub use gate::Gate;
-pub(crate) use going_back::{ClusterPart, Fate, WayBack};
+pub(crate) use going_back::{Carry, ClusterPart, Fate, WayBack};
 pub(crate) use keys::{KeyCount, KeyDiff, KeyFilter, KeyRestore, KeySource};
 pub use kind::Kind;
 pub(crate) use maintenance::{ClientUrlChange, DefragAction, HookCall, Neighbor, Reboot, StopConditions};
@@ -41,7 +41,7 @@ pub use member::{HandOver, MemberAction, Operation, Role};
 pub use membership::{Joining, MembershipAction, MembershipChange, MembershipOperation, Retirement, Suspension};
 pub use problems::{Note, Refusal};
 pub(crate) use rehearsal::{FailedPhase, PhaseKind, RehearsalVerdict, Unrehearsed};
-pub use restore::{Proof, RestoreAction, RestoreMember, RestoreSource, SavedV2, SavedV3, SnapshotFile};
+pub use restore::{Proof, RestoreAction, RestoreChoices, RestoreMember, RestoreSource, SavedV2, SavedV3, SnapshotFile};
 use serde::{Deserialize, Serialize};
 pub(crate) use stage::StageSubject;
 pub(crate) use tools::{ToolChange, ToolSource};
@@ -169,6 +169,12 @@ pub struct Plan {
     /// The amount by which a recovery or a rebuild raises the revision. Other plans have it in their marker files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) bump_without_marker: Option<u64>,
+    /// What the older data gets from today's cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) carry: Option<Box<Carry>>,
+    /// The options that choose what goes back, or that skip the backup before a restore.
+    #[serde(default, skip_serializing_if = "RestoreChoices::is_default")]
+    pub(crate) restore_choices: RestoreChoices,
     /// The plan gives up an unfinished restore, and its `replace-data` steps return the data that this has moved aside.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) undoes_restore: bool,
@@ -419,10 +425,6 @@ impl Plan {
                 .is_some_and(|copy| backup.path == self.declared.backup.of_sibling(&copy.source.cluster).dir.join(id));
             if in_backup_dir || in_source_dir { id.to_owned() } else { backup.path.display().to_string() }
         });
-        // Kubernetes data gets a bump unless 0 is given.
-        let is_kubernetes = |backup: &RestoreSource| backup.v3.as_ref().is_some_and(|v3| v3.kubernetes);
-        let bump = self.restored_from().and_then(|backup| backup.bump_revision.or(is_kubernetes(backup).then_some(0)));
-        let bump = bump.or(self.bump_without_marker);
         let is_unleased = self.restored_from().is_some_and(|backup| backup.id.ends_with(UNLEASED));
         let compacts = self.steps().any(|step| matches!(step.action, Action::Compact { .. }));
         let skips_backup = self.warnings.iter().any(|note| note.is(PlanRule::FinalBackup));
@@ -436,7 +438,7 @@ impl Plan {
             .chain(self.corrects_voters.then(|| "-correct-voters".to_owned()))
             .chain(self.restarts_only.iter().map(|name| format!("-member={name}")))
             .chain(compacts.then(|| "-compact".to_owned()))
-            .chain(bump.map(|bump| format!("-bump-revision={bump}")))
+            .chain(self.restore_choices.options())
             .chain(is_unleased.then(|| "-without-leased-keys".to_owned()))
             .chain(backup)
             .chain(self.restored_keys().into_iter().flat_map(KeyRestore::arguments))

@@ -34,9 +34,42 @@ pub struct RestoreSource {
     /// restore rule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshot_file: Option<SnapshotFile>,
+    /// What shows that a snapshot is not of the cluster that it is to replace.
+    #[serde(skip)]
+    pub why_foreign: Option<String>,
     /// The restore raises the revision by this much, and marks all earlier revisions compacted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bump_revision: Option<u64>,
+}
+
+/// The user's departures from what a restore, a rollback or a recovery does by default.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(default)]
+pub struct RestoreChoices {
+    /// The value of `-bump-revision`.
+    pub bump_revision: Option<u64>,
+    pub skips_backup: bool,
+    /// The backup's leases and their keys come back in place of today's.
+    pub restores_leases: bool,
+    /// The backup's users and roles come back in place of today's.
+    pub restores_users: bool,
+}
+
+impl RestoreChoices {
+    pub(super) fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
+
+    pub(crate) fn options(&self) -> Vec<String> {
+        let switches = [
+            (self.skips_backup, "-skip-backup"),
+            (self.restores_leases, "-restore-leases"),
+            (self.restores_users, "-restore-users"),
+        ];
+        let switches = switches.into_iter().filter(|(is_set, _)| *is_set).map(|(_, name)| name.to_owned());
+        switches.chain(self.bump_revision.map(|bump| format!("-bump-revision={bump}"))).collect()
+    }
 }
 
 /// What a file from `etcdctl snapshot save` records about its origin.
@@ -85,6 +118,8 @@ pub struct SavedV3 {
     /// The highest revision that the cluster is known to have reached, by its backups, its change log and earlier restores.
     #[serde(skip)]
     pub highest_revision: Revision,
+    #[serde(skip)]
+    pub has_authentication: bool,
     /// The backup has a NOSPACE alarm, which was removed from the snapshot.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub without_no_space_alarm: bool,

@@ -118,8 +118,11 @@ pub(crate) struct Gathered {
 /// What decides whether rollback points or a recovery bump the revision.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Watchers {
-    /// The value of `-bump-revision`.
-    pub asked_bump: Option<u64>,
+    pub choices: crate::plan::model::RestoreChoices,
+    /// The highest revision in the backups, the change log and earlier runs.
+    pub highest_revision: crate::units::Revision,
+    /// A member that serves has leases.
+    pub has_leases: bool,
     /// A member's database looks as if kube-apiserver has written to it.
     pub is_kubernetes: bool,
     /// It has the keys of Patroni.

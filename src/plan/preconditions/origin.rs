@@ -20,6 +20,24 @@ pub(crate) fn warnings(doubts: &Doubts) -> Vec<Note> {
     texts.into_iter().map(|text| Note::of(PlanRule::BackupOrigin, text)).collect()
 }
 
+/// Like [`warnings`], for a restore. It is a decision to install files of unproved origin as root, or to use a plain backup from a
+/// store that should have only encrypted ones.
+pub(crate) fn for_restore(doubts: &Doubts, installs_files: bool) -> Vec<Note> {
+    let needs_decision = |doubt: &Doubt| match doubt.reason {
+        DoubtReason::Unproved => installs_files,
+        // The state's digest or a signature proves a plain backup from before encrypt_to.
+        DoubtReason::Unencrypted => {
+            doubts.used.contains(&Doubt { reason: DoubtReason::Unproved, content: doubt.content.clone() })
+        }
+        DoubtReason::Differs | DoubtReason::Unsigned | DoubtReason::DatedInFuture => false,
+    };
+    let (undecided, used) = doubts.used.iter().cloned().partition(needs_decision);
+    let mut notes = warnings(&Doubts { used, ignored: doubts.ignored.clone() });
+    let decisions = by_reason(&undecided).into_iter().map(|(reason, contents)| describe(reason, &contents));
+    notes.extend(decisions.map(|text| Note::of(PlanRule::BackupUnproved, text)));
+    notes
+}
+
 pub(crate) fn problem(doubt: &Doubt) -> Problem {
     let fix = match doubt.reason {
         DoubtReason::Unsigned => fix!(

@@ -70,6 +70,7 @@ pub fn note(
         over: None,
         source: String::new(),
         bump_revision: None,
+        has_holdings: false,
         first: Vec::new(),
         then: Vec::new(),
         member_list: vec![ListedMember { name: member.view.name.to_string(), ..old_entry.clone() }],

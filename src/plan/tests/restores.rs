@@ -9,6 +9,7 @@ use super::builders::*;
 use crate::execute::engine::effects;
 use crate::journal::Effect;
 use crate::plan::commands::restore::{Begin, RestoreInput, plan};
+use crate::plan::model::RestoreChoices;
 use crate::plan::model::{
     Action, Gate, Plan, Proof, Refusal, Replacement, ReplacementPhase, RestoreSource, SavedV2, SavedV3, SnapshotFile,
 };
@@ -40,10 +41,12 @@ pub(super) fn backup(taken_on: &str) -> RestoreSource {
             told_down_to: None,
             kubernetes: false,
             without_history: false,
+            has_authentication: false,
             highest_revision: Revision(0),
             without_no_space_alarm: false,
         }),
         snapshot_file: None,
+        why_foreign: None,
         bump_revision: None,
         v2: None,
         version: taken_on,
@@ -61,10 +64,19 @@ pub(super) struct RestoreCase {
     backup: RestoreSource,
     pub(super) begin: Begin,
     packed: bool,
+    pub(super) choices: RestoreChoices,
+    pub(super) has_leases: bool,
 }
 
 pub(super) fn restore(situation: Situation, backup: RestoreSource) -> RestoreCase {
-    RestoreCase { situation, backup, begin: Begin::GoOn, packed: false }
+    RestoreCase {
+        situation,
+        backup,
+        begin: Begin::GoOn,
+        packed: false,
+        choices: RestoreChoices::default(),
+        has_leases: false,
+    }
 }
 
 impl RestoreCase {
@@ -86,6 +98,10 @@ impl RestoreCase {
             },
             backup: &self.backup,
             begin: self.begin,
+            choices: RestoreChoices { bump_revision: self.backup.bump_revision, ..self.choices },
+            omits_leased_keys: false,
+            is_copy: false,
+            has_leases: self.has_leases,
             packed: &|_| self.packed,
         })
     }

@@ -16,6 +16,7 @@ use crate::formats::options::Sources;
 use crate::plan::commands::apply::kinds::{ChangeKind, ORDER};
 use crate::plan::commands::recover::RecoveryRequest;
 use crate::plan::commands::rollback::{self, Rollback, RollbackMethod, RollbackRequest};
+use crate::plan::model::RestoreChoices;
 use crate::plan::model::{Action, ClusterPart, Fate, Plan, Refusal, WayBack};
 use crate::plan::preconditions::needs::{Gathered, NoPlan, Watchers};
 use crate::plan::rules::PlanRule;
@@ -292,32 +293,35 @@ fn an_argument_that_the_old_version_lacks_is_refused() {
 }
 
 #[test]
-fn rollback_points_bump_the_revision_of_kubernetes() {
+fn rollback_points_bump_the_revision_and_keep_the_holdings_or_ask() {
     let situation = upgraded(NEW, 3).situation;
     let point_of = |member| (name(member), facts_of(&situation, member).data_dir.rollback_points[0].path.clone());
-    let watchers = |asked_bump, is_kubernetes| Watchers {
-        asked_bump,
+    let watchers = |bump_revision, is_kubernetes| Watchers {
+        choices: RestoreChoices { bump_revision, ..RestoreChoices::default() },
         is_kubernetes,
-        has_patroni: false,
+        has_leases: true,
         with_raft_snapshot: NAMES.map(point_of).into(),
+        ..Watchers::default()
     };
-    let planned = |asked_bump, is_kubernetes| {
-        roll_back(&situation, RollbackMethod::Points, &watchers(asked_bump, is_kubernetes)).unwrap()
+    let planned = |watchers: &Watchers| roll_back(&situation, RollbackMethod::Points, watchers);
+    let open = |mut plan: Plan| {
+        plan.accept(&Default::default());
+        plan.open_rules().iter().map(ToString::to_string).collect::<Vec<_>>()
     };
+
+    let ordinary = planned(&watchers(None, false)).unwrap();
+    assert_eq!(ordinary.revision_bump(), Some(10_000_000));
+    assert_eq!(ordinary.fate_of(ClusterPart::Revisions), Fate::Bumped);
+    assert_eq!([ClusterPart::Leases, ClusterPart::Users].map(|part| ordinary.fate_of(part)), [Fate::Stays; 2]);
+    assert_eq!(open(ordinary), [""; 0]);
+    assert_eq!(planned(&watchers(None, true)).unwrap().revision_bump(), Some(1_000_000_000));
+    assert_eq!(open(planned(&watchers(Some(0), false)).unwrap()), ["locks-go-back"]);
+
     let mut young = watchers(None, true);
     young.with_raft_snapshot.pop_last();
-    let unbumped = roll_back(&situation, RollbackMethod::Points, &young).unwrap();
-    young.asked_bump = Some(500);
-    assert!(roll_back(&situation, RollbackMethod::Points, &young).unwrap_err()[0].is(PlanRule::BumpRevisionSupported));
-    assert_eq!(planned(None, true).revision_bump(), Some(1_000_000_000));
-    assert_eq!(planned(None, true).fate_of(ClusterPart::Revisions), Fate::Bumped);
-    assert_eq!(planned(Some(500), false).revision_bump(), Some(500));
-    for (plan, advice) in [
-        (planned(None, false), "-bump-revision=1000000000"),
-        (planned(Some(0), true), "API servers"),
-        (unbumped, "API servers"),
-    ] {
-        assert_eq!(plan.revision_bump(), None);
-        assert!(plan.warnings.iter().any(|note| note.is(PlanRule::RevisionsGoBack) && note.observed.contains(advice)));
-    }
+    let unbumped = planned(&young).unwrap();
+    assert_eq!(unbumped.revision_bump(), None);
+    assert_eq!(open(unbumped), ["locks-go-back", "revisions-go-back"]);
+    young.choices.bump_revision = Some(500);
+    assert!(planned(&young).unwrap_err()[0].is(PlanRule::BumpRevisionSupported));
 }

@@ -171,6 +171,7 @@ fn execute_hint(error: &ExecuteError) -> Fix {
         ExecuteError::Etcd(error) => etcd_hint(error),
         ExecuteError::State(error) => state_hint(error),
         ExecuteError::Backup(error) => backup_hint(error),
+        ExecuteError::HoldingsUnread { .. } => error.problem().joined_fix(),
         ExecuteError::CaChanged => fix!("create a new plan"),
         ExecuteError::Certificate { .. } => {
             fix!("check the file, the CA and the member's log, then run ", quorate!("apply"), " again")

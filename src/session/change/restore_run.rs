@@ -9,7 +9,7 @@ use crate::plan::model::Plan;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::observation::observe::Live;
-use crate::units::Hinted;
+use crate::units::{Hinted, Problem, fix, quorate};
 
 impl Session {
     /// Executes a restore plan, and removes its packed data on success. A marker file protects the backup from pruning
@@ -43,8 +43,24 @@ impl Session {
             if let Err(error) = self.end_restores(backup) {
                 report(&error);
             }
+            if let Some(way_back) = self.way_back_from(plan, &ran) {
+                events(Event::notice(way_back));
+            }
         }
         Ok(ran)
+    }
+
+    /// Names the backup of the data that the restore has replaced. It has the ID of the run that began the restore.
+    fn way_back_from(&self, plan: &Plan, ran: &Ran) -> Option<Problem> {
+        let id = plan.replacement().and_then(|replacement| replacement.id.as_ref()).unwrap_or(&ran.run.id);
+        let first = self.state.run(id).ok()?.plan.ok()?;
+        first.backup_member()?;
+        let command = quorate!("restore", id.as_str());
+        let fix = match first.summary.from.filter(|from| from.minor() > plan.summary.to.minor()) {
+            Some(from) => fix!("To bring it back, declare version = \"{from}\" and run ", command),
+            None => fix!("To bring it back, run ", command),
+        };
+        Some(Problem::observed(format!("backup {id} has the data that this restore has replaced")).fix(fix))
     }
 
     /// Removes the restore markers, including those of earlier restores that were abandoned for this one.

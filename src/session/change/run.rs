@@ -292,6 +292,7 @@ impl Session {
             state: self.state.clone(),
             units_out_of_service: out_of_service.map(|view| view.name.clone()).collect(),
             signed_ahead: Default::default(),
+            today: Default::default(),
         })
     }
 

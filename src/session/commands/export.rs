@@ -74,7 +74,9 @@ impl Session {
         backup::export(snapshot, to).await?;
         let progress = report_reading(opened.kept.manifest.size(), events);
         let kubernetes = backup::scan_keys(&opened, &progress).await.is_kubernetes;
-        let behind = || self.highest_known_revision().0.saturating_sub(v3.revision.0);
+        let can_bump =
+            self.modules.knowledge.features(&self.cluster.version).has(crate::knowledge::Feature::BumpRevision);
+        let behind = || self.highest_known_revision(false).0.saturating_sub(v3.revision.0);
         Ok(Exported {
             path: to.to_owned(),
             source: manifest.id.clone(),
@@ -83,7 +85,7 @@ impl Session {
             size: snapshot.size,
             sha256: snapshot.sha256,
             kubernetes,
-            bump_revision: kubernetes.then(|| recommended_bump(behind())),
+            bump_revision: (kubernetes || can_bump).then(|| recommended_bump(behind())),
             without_history: shrunk.history,
             exceeded_quota: quota.filter(|quota| !has_room(snapshot.size, *quota)),
             lacks_v2_keys: opened.v2_archive.is_some(),

@@ -205,6 +205,10 @@ impl Session {
             input: self.plain_input(inventory),
             backup: &source,
             begin: Begin::GoOn,
+            choices: Default::default(),
+            omits_leased_keys: false,
+            is_copy: false,
+            has_leases: false,
             packed: &|_| false,
         };
         let mut outlook = outlook::of(&from, &recorded, Timestamp::now());

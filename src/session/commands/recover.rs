@@ -51,7 +51,7 @@ impl Session {
         let (logs, retired, watchers) = tokio::join!(
             wal::log_ends(&live.observation.inventory, &live.hosts),
             self.retired(&live),
-            self.find_watchers(&live, bump_revision)
+            self.find_watchers(&live, crate::plan::model::RestoreChoices { bump_revision, ..Default::default() })
         );
         live.gathered.watchers = watchers;
         let forced = self.forced_member();

@@ -1,13 +1,17 @@
 //! On-demand restores. The backup is opened and test-restored, and the restore is then planned like any other
 //! operation.
 
+use std::path::Path;
+
 use super::copy::Source;
 use super::rebuild::Rebuild;
 use super::sources::{RestoreOrigin, report_reading};
-use crate::backup::{self, ExamineBy, Examined, Opened, Repository, Shrunk, Tools, TrialListens, packed_set};
-use crate::etcd::SnapshotDb;
+use super::watchers::has_leases;
+use crate::backup::{self, ExamineBy, Examined, Opened, Repository, Shrunk, Tools, TrialListens, carried, packed_set};
+use crate::etcd::{Record, SnapshotDb};
 use crate::execute::interfaces::event::Event;
 use crate::execute::world::RestoreWorld;
+use crate::facts::identity::{KeySample, Ownership};
 use crate::facts::survey::Survey;
 use crate::health::cluster::is_without_data;
 use crate::journal::Ending;
@@ -15,13 +19,15 @@ use crate::knowledge::Feature;
 use crate::observe::declared_login;
 use crate::plan::base::estimate;
 use crate::plan::base::findings::Findings;
-use crate::plan::changes::going_back::locks;
 use crate::plan::commands::rebuild::{self, attempt, copy};
+use crate::plan::commands::restore::foreign::{self, SnapshotTraits};
 use crate::plan::commands::restore::{self, Begin, RestoreInput};
 use crate::plan::model::{
-    Action, CopyPlan, Kind, Note, Plan, Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile, StepId, WayBack,
+    Action, ClusterPart, CopyPlan, Fate, Kind, Note, Plan, Proof, RestoreChoices, RestoreSource, SavedV2, SavedV3,
+    SnapshotFile, StepId,
 };
 use crate::plan::preconditions::checks::external::HostCommand;
+use crate::plan::preconditions::data_swap::{self, Notes};
 use crate::plan::preconditions::identity::{Intent, branches, check_source};
 use crate::plan::preconditions::{origin, provenance};
 use crate::plan::rules::PlanRule;
@@ -33,11 +39,13 @@ use crate::session::planning::plan::Planned;
 use crate::spec::model::Verify;
 use crate::units::{Bytes, ClusterName, Revision, Timestamp, Version};
 
+/// More than an identity record has, because keys have come and gone between the two.
+const COMPARED_KEYS: usize = 256;
+
 pub(crate) struct RestoreRequest {
     pub source: RestoreOrigin,
     pub begin: Begin,
-    /// Without a number, only Kubernetes data gets a bump.
-    pub bump_revision: Option<u64>,
+    pub choices: RestoreChoices,
     pub omits_leased_keys: bool,
     /// The name of the cluster to build a separate copy of.
     pub copy_of: Option<ClusterName>,
@@ -56,25 +64,31 @@ struct OpenRestore<'a> {
 impl RestoreRequest {
     pub fn arguments(&self) -> Vec<String> {
         let from_scratch = (self.begin == Begin::Anew).then(|| "-from-scratch".to_owned());
-        let bump = self.bump_revision.map(|bump| format!("-bump-revision={bump}"));
         let unleased = self.omits_leased_keys.then(|| "-without-leased-keys".to_owned());
-        from_scratch.into_iter().chain(bump).chain(unleased).chain([self.source.argument()]).collect()
+        from_scratch.into_iter().chain(self.choices.options()).chain(unleased).chain([self.source.argument()]).collect()
     }
 }
 
 impl Session {
-    /// As [`Self::plan_restore`], for a restore that raises the revision. Neither installs members from the backup.
-    pub(crate) async fn plan_restore(
+    /// Plans the restore of a rehearsal's clone. That has no clients, and must keep the history and the users of the original.
+    pub(crate) async fn plan_restore_of_clone(
         &self,
         source: &RestoreOrigin,
-        begin: Begin,
-        bump_revision: Option<u64>,
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
-        let request =
-            RestoreRequest { source: source.clone(), begin, bump_revision, omits_leased_keys: false, copy_of: None };
+        let choices =
+            RestoreChoices { bump_revision: Some(0), skips_backup: true, restores_leases: true, restores_users: true };
+        let request = RestoreRequest {
+            source: source.clone(),
+            begin: Begin::Anew,
+            choices,
+            omits_leased_keys: false,
+            copy_of: None,
+        };
         let restore = self.open_restore(&request, events).await?;
-        self.plan_opened(&restore, false, events).await
+        let mut planned = self.plan_opened(&restore, false, events).await?;
+        planned.plan.accept(&planned.plan.open_rules());
+        Ok(planned)
     }
 
     async fn open_restore<'a>(
@@ -145,7 +159,6 @@ impl Session {
     ) -> Result<Planned, SessionError> {
         let request = restore.request;
         let opened = restore.opened.clone();
-        let bump_revision = request.bump_revision;
         let observing = self.observe_hosts(Scope::Present, crate::spec::model::Toggle::Off);
         let progress = report_reading(opened.kept.manifest.size(), events);
         let (scan, live) = tokio::join!(backup::scan_keys(&opened, &progress), observing);
@@ -165,10 +178,19 @@ impl Session {
         };
         let fitted = backup::fit_quota(opened, quota, &scratch).await;
         let (opened, shrunk) = fitted.map_err(SessionError::NotRestorable)?;
-        let highest_revision = if kubernetes { self.highest_known_revision() } else { Revision(0) };
-        let source = |examined: &Examined, proof| RestoreSource {
-            bump_revision,
-            ..self.restore_source(&opened, examined, proof, kubernetes, shrunk, highest_revision)
+        let packed_dir = self.state.restores_dir(&self.cluster.name)?;
+        let (opened, is_as_staged) = as_staged_earlier(opened, request.begin, &live, &packed_dir).await?;
+        let highest_revision = self.highest_known_revision(live.is_store_down());
+        let holds = Holds::read(&opened, &live).await;
+        live.gathered.watchers.has_leases = holds.has_leases;
+        let why_foreign = self.why_foreign(restore, &live).await;
+        let source = |examined: &Examined, proof| {
+            let mut source = self.restore_source(&opened, examined, proof, kubernetes, shrunk, highest_revision);
+            source.why_foreign.clone_from(&why_foreign);
+            if let Some(v3) = &mut source.v3 {
+                v3.has_authentication = holds.has_authentication;
+            }
+            source
         };
         let rebuild = if may_install { Box::pin(self.rebuild_for(restore, &mut live)).await? } else { None };
         // Skip the download and the test restore if the plan would be refused for other reasons.
@@ -210,6 +232,8 @@ impl Session {
         // Those of Kubernetes are not counted. They are large, and therefore few.
         estimate::add_indexing(&mut plan, scan.records);
         let inventory = &live.observation.inventory;
+        // The run that began the restore has had its decisions.
+        let is_resumed = request.begin == Begin::GoOn && data_swap::notes(inventory) != Notes::None;
         match (&restore.source, inventory.own_record()) {
             (Some(source), Some(own)) => {
                 copy::check_member_list(&plan, &source.members).map_err(SessionError::Refused)?;
@@ -218,7 +242,7 @@ impl Session {
                 let describe = |source| Box::new(CopyPlan { source, started_at: restore.started_at, is_resumed });
                 plan.copy = own.copy_of.clone().map(describe);
             }
-            _ if !self.cluster.runtime.has_hosts() || self.own_destruction().is_some() => {}
+            _ if !self.cluster.runtime.has_hosts() || self.own_destruction().is_some() || is_resumed => {}
             _ => plan.warnings.extend(branches::warn_of_old_members(&self.cluster, inventory)),
         }
         provenance::add_warnings(&mut plan, exposure);
@@ -228,13 +252,11 @@ impl Session {
         }
         if plan.copy.is_none() {
             self.note_former_client_urls(&mut plan, &restore.opened, inventory);
-            if scan.has_patroni && !request.omits_leased_keys {
-                plan.warnings.push(locks::patroni_warning(WayBack::Restore));
-            }
             plan.warnings.extend(inventory.own_record().and_then(copy::warn_that_it_stays));
         }
         if declared_login(&self.cluster).is_none()
-            && has_authentication(&opened).await
+            && holds.has_authentication
+            && plan.fate_of(ClusterPart::Users) != Fate::Stays
             && self.cluster.runtime.has_hosts()
         {
             let text = "authentication is on in the backup. Unless quorate's certificate names a user with the root role, \
@@ -242,16 +264,43 @@ impl Session {
             plan.warnings.push(Note::of(PlanRule::LetIn, text));
         }
         let mut doubts = opened.doubts.clone();
+        let installs_files = live.installations.values().any(|setup| !setup.files.is_empty());
         if let Some(rebuild) = rebuild {
             doubts.add(rebuild.doubts);
         }
-        plan.warnings.extend(origin::warnings(&doubts));
+        plan.warnings.extend(if is_resumed {
+            origin::warnings(&doubts)
+        } else {
+            origin::for_restore(&doubts, installs_files)
+        });
         if live.evidence.chosen_branch != self.chosen_branch {
             plan.warnings.extend(inventory.identity.as_deref().and_then(branches::warn_of_choice_by_backup));
         }
-        live.restore =
-            Some(RestoreWorld { opened, examined, packed_dir: self.state.restores_dir(&self.cluster.name)? });
+        if let (false, Some(v3)) = (is_as_staged, &mut examined.v3) {
+            // The members can only be compared with each other.
+            v3.keys = None;
+            v3.hash_kv = None;
+        }
+        live.restore = Some(RestoreWorld { opened, examined, packed_dir, carried: Default::default() });
         Ok(Planned { plan, live })
+    }
+
+    /// A backup from the cluster's own store has been identified already.
+    async fn why_foreign(&self, restore: &OpenRestore<'_>, live: &Live) -> Option<String> {
+        let inventory = &live.observation.inventory;
+        let opened = &restore.opened;
+        if !opened.is_snapshot_file() {
+            let is_other = inventory.own_record()?.ownership(&opened.kept.manifest.known()) == Ownership::Other;
+            let is_by_path = self.is_named_by_path(&restore.request.source) && restore.source.is_none();
+            return (is_other && is_by_path).then(|| "its manifest has another identity".to_owned());
+        }
+        let read = |db: &SnapshotDb| Ok((db.peer_urls()?, db.first_keys(COMPARED_KEYS)?));
+        let (peer_urls, keys) = SnapshotDb::read(&opened.snapshot.as_ref()?.path, read).await.ok()?;
+        let revision = |number: i64| Revision(number.unsigned_abs());
+        let sample = |key: &Record| {
+            KeySample::new(&key.key, &key.value, revision(key.create_revision), revision(key.mod_revision))
+        };
+        foreign::why_foreign(&SnapshotTraits { peer_urls, first_keys: keys.iter().map(sample).collect() }, inventory)
     }
 
     /// Refuses the backup of another cluster or branch, and a cluster that still serves elsewhere.
@@ -287,10 +336,15 @@ impl Session {
     }
 
     /// Returns the highest revision on record, for when no member can report its own. Whatever cannot be read is left out.
-    pub(in crate::session) fn highest_known_revision(&self) -> Revision {
+    pub(in crate::session) fn highest_known_revision(&self, is_store_down: bool) -> Revision {
         let scope = self.backup_scope();
-        let logged = self.change_log().catalog().ok().and_then(|log| log.highest_revision());
-        let backups = Repository::of(&self.cluster.backup).list().map(|listing| listing.complete).unwrap_or_default();
+        let (logged, backups) = match is_store_down {
+            true => (None, Vec::new()),
+            false => (
+                self.change_log().catalog().ok().and_then(|log| log.highest_revision()),
+                Repository::of(&self.cluster.backup).list().map(|listing| listing.complete).unwrap_or_default(),
+            ),
+        };
         let own_backups = backups.iter().filter(|kept| scope.may_own(&kept.manifest));
         let saved = own_backups.filter_map(|kept| Some(kept.manifest.v3.as_ref()?.revision));
         let runs =
@@ -312,11 +366,23 @@ impl Session {
         events: Events<'_>,
     ) -> Result<Plan, SessionError> {
         let dir = self.state.restores_dir(&self.cluster.name).ok();
-        let packed =
-            |run: &str| dir.as_ref().is_some_and(|dir| packed_set::load(dir, run).is_ok_and(|set| set.is_some()));
+        let packed = |run: &str| {
+            dir.as_ref().is_some_and(|dir| {
+                carried::exists(dir, run) || packed_set::load(dir, run).is_ok_and(|set| set.is_some())
+            })
+        };
         let plan = self
             .decide(live, events, |input, gathered| {
-                let from = RestoreInput { input: *input, backup, begin: request.begin, packed: &packed };
+                let from = RestoreInput {
+                    input: *input,
+                    backup,
+                    begin: request.begin,
+                    choices: request.choices,
+                    omits_leased_keys: request.omits_leased_keys,
+                    is_copy: request.copy_of.is_some(),
+                    has_leases: gathered.watchers.has_leases,
+                    packed: &packed,
+                };
                 match rebuild {
                     Some(Rebuild { installations, findings, .. }) => {
                         rebuild::decide(&from, installations, findings, &request.arguments(), gathered)
@@ -397,6 +463,7 @@ impl Session {
                 kubernetes,
                 without_history: shrunk.history,
                 highest_revision,
+                has_authentication: false,
                 without_no_space_alarm: shrunk.no_space_alarm,
             }),
             v2: opened.v2_archive.as_ref().map(|file| {
@@ -405,6 +472,7 @@ impl Session {
                 SavedV2 { size: file.size, keys: keys.map(|keys| (keys.keys, keys.digest)) }
             }),
             snapshot_file: None,
+            why_foreign: None,
             bump_revision: None,
         };
         if !opened.is_snapshot_file() {
@@ -429,7 +497,37 @@ fn is_large(opened: &Opened) -> bool {
     opened.snapshot.as_ref().is_some_and(|snapshot| snapshot.size >= Bytes::mebi(32))
 }
 
-async fn has_authentication(opened: &Opened) -> bool {
-    let Some(snapshot) = &opened.snapshot else { return false };
-    SnapshotDb::read(&snapshot.path, SnapshotDb::has_authentication).await.unwrap_or(false)
+/// Returns the snapshot that an interrupted restore has given the members, and whether that is really it. One with the holdings
+/// of that time exists only on the controller that began the restore.
+async fn as_staged_earlier(
+    opened: Opened,
+    begin: Begin,
+    live: &Live,
+    dir: &Path,
+) -> Result<(Opened, bool), SessionError> {
+    let Notes::One(note) = data_swap::notes(&live.observation.inventory) else { return Ok((opened, true)) };
+    let is_edited = begin == Begin::GoOn && note.has_holdings && note.source == opened.kept.manifest.id;
+    let Some(run) = note.id.as_deref().filter(|_| is_edited) else { return Ok((opened, true)) };
+    Ok(match carried::open(&opened, dir, run).await.map_err(SessionError::NotRestorable)? {
+        Some(carried) => (carried, true),
+        None => (opened, false),
+    })
+}
+
+/// What clients hold in a backup or in today's cluster, as far as the plan needs it.
+struct Holds {
+    has_leases: bool,
+    /// In the backup.
+    has_authentication: bool,
+}
+
+impl Holds {
+    async fn read(opened: &Opened, live: &Live) -> Self {
+        let Some(snapshot) = &opened.snapshot else {
+            return Self { has_leases: has_leases(live).await, has_authentication: false };
+        };
+        let read = |db: &SnapshotDb| Ok((db.has_leases()?, db.has_authentication()?));
+        let (had_leases, has_authentication) = SnapshotDb::read(&snapshot.path, read).await.unwrap_or_default();
+        Self { has_leases: had_leases || has_leases(live).await, has_authentication }
+    }
 }

@@ -2,6 +2,7 @@
 
 use crate::plan::commands::rollback::{self, Choices, Rollback, RollbackMethod, RollbackRequest, undo_restore};
 use crate::plan::preconditions::checks::external::HostCommand;
+use crate::plan::preconditions::data_swap::{self, Notes};
 use crate::plan::steps::first_member;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
@@ -18,7 +19,7 @@ pub enum RollbackPlanned {
 /// The options of a rollback that [`RollbackRequest`] has no room for.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct RollbackExtras {
-    pub bump_revision: Option<u64>,
+    pub choices: crate::plan::model::RestoreChoices,
     /// Give up an unfinished restore, instead of what the request asks for.
     pub undoes_restore: bool,
 }
@@ -35,12 +36,13 @@ impl Session {
         let mut live = self.observe_hosts(Scope::Present, self.cluster.rollout.compare_hashes).await?;
         let uses_points = request.by == RollbackMethod::Points;
         live.intent = rollback_intent(uses_points || extras.undoes_restore);
-        if uses_points {
-            live.gathered.watchers = self.find_watchers(&live, extras.bump_revision).await;
+        // A plain rollback finishes an interrupted one from the points.
+        if uses_points || data_swap::notes(&live.observation.inventory) != Notes::None {
+            live.gathered.watchers = self.find_watchers(&live, extras.choices).await;
         }
         let decided = self
             .decide(&mut live, events, |input, gathered| match extras.undoes_restore {
-                true => Ok(undo_restore::plan(input)?),
+                true => Ok(undo_restore::plan(input, &gathered.watchers)?),
                 false => rollback::decide(input, request, gathered),
             })
             .await;

@@ -30,6 +30,7 @@ fn noun(part: ClusterPart) -> &'static str {
     match part {
         ClusterPart::Data => "data",
         ClusterPart::Revisions => "revisions",
+        ClusterPart::Leases => "leases",
         ClusterPart::Members => "members",
         ClusterPart::Addresses => "addresses",
         ClusterPart::Certificates => "certificates",

@@ -240,8 +240,12 @@ impl Task<'_, '_> {
     async fn bump_revision(&self) -> Result<(), ExecuteError> {
         let Some(amount) = self.performer.plan.revision_bump() else { return Ok(()) };
         let data_dir = self.member()?.site.data_dir.as_str();
-        let order =
-            RevisionBump { amount, source_dir: data_dir, targets: vec![(self.name, data_dir)], staged_id: None };
+        let order = RevisionBump {
+            amount,
+            sources: vec![(self.name, data_dir)],
+            targets: vec![(self.name, data_dir)],
+            staged_id: None,
+        };
         if let Err(error) = self.performer.bump_revision(self.step, self.name, &order).await {
             self.performer.notice(format!(
                 "restart every client that watches, because the revision could not be bumped: {error}"

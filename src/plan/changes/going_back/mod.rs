@@ -1,6 +1,6 @@
 //! Carries out what `model/going_back.rs` decides for the options, the revision and the users, and warns of what still goes back.
 
-pub(crate) mod locks;
+pub(in crate::plan) mod holdings;
 pub(in crate::plan) mod options;
 pub(crate) mod revisions;
 
@@ -29,8 +29,8 @@ pub(in crate::plan) fn review(plan: &mut Plan, input: &Input<'_>) -> Result<(), 
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
     let replaces_data = plan.steps().any(|step| matches!(step.action, Action::ReplaceData(_)));
-    if uses_authentication(input.cluster, &survey) {
-        warn_of_users(plan, replaces_data, input.cluster, &mut findings);
+    if plan.survivor().is_some() && holdings::uses_authentication(input.cluster, &survey) {
+        warn_of_lost_users(input.cluster, &mut findings);
     }
     let gets_data = |name: &MemberName| {
         plan.steps().any(|step| matches!(&step.action, Action::ReplaceData(swap) if swap.member == *name))
@@ -114,32 +114,16 @@ pub(crate) fn after_data_swap(
     Some(reverted.unwrap_or_else(|| now.into_owned()))
 }
 
-fn uses_authentication(cluster: &Cluster, survey: &Survey<'_>) -> bool {
-    cluster.auth.as_ref().is_some_and(|auth| auth.enabled)
-        || survey.serving().any(|(_, etcd)| etcd.auth_enabled == Some(true))
-        || (cluster.client.login.is_some() && !survey.any_serving())
-}
-
-fn warn_of_users(plan: &Plan, replaces_data: bool, cluster: &Cluster, findings: &mut Findings) {
-    let cause = if plan.kind().restores() {
-        "the backup also brings back the users and roles of its time"
-    } else if replaces_data {
-        "the rollback points also bring back the users and roles of their time"
-    } else if plan.survivor().is_some() {
-        "changes of users and roles may be among the lost writes"
-    } else {
-        return;
-    };
+/// Nobody has those changes, so there is nothing to carry over.
+fn warn_of_lost_users(cluster: &Cluster, findings: &mut Findings) {
     let cure = match cluster.auth {
         Some(_) => {
             fix!("Quorate sets the declared ones once the members serve. After a saved plan, run ", quorate!("apply"))
         }
         None => fix!("Repeat the later changes right afterwards"),
     };
-    findings.rule(PlanRule::AuthAsDeclared).warn(Problem::observed(format!(
-        "{cause}. Deleted users, old passwords and revoked permissions work again, and if authentication was off then, \
-         every client can read and write all keys"
-    )).fix(cure));
+    findings.rule(PlanRule::AuthAsDeclared).warn(Problem::observed("changes of users and roles may be among the lost writes. Deleted users, old passwords and revoked permissions \
+         then work again").fix(cure));
 }
 
 /// A member's options before and after its files go back.

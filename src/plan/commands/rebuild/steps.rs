@@ -97,6 +97,7 @@ fn plan(
     let draft = Draft::new(PlanKind::Install, None, &cluster.version).steps(steps, Vec::new());
     let mut plan = draft.releases(pins.into_values()).finish(input, &survey, findings);
     plan.bump_without_marker = bump;
+    plan.restore_choices = from.choices;
     Ok(plan)
 }
 

@@ -229,9 +229,9 @@ pub(super) fn refuse_undeclared_quorum(input: &Input<'_>, survey: &Survey<'_>, f
     );
 }
 
-pub(super) fn warn_undeclared(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) {
+pub(super) fn ask_about_undeclared(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) {
     for undeclared in not_declared(input, survey) {
-        findings.rule(PlanRule::MemberNotDeclared).warn(format!(
+        findings.rule(PlanRule::OldMembersStopped).warn(format!(
             "{} ({}) is a member of the existing cluster but is not declared, so it is neither stopped nor restored. \
              Make sure that it is not running",
             undeclared.name,

@@ -4,12 +4,14 @@
 //! The submodules decide each member's data location and binary, read what an earlier attempt left and build the marker
 //! file, decide on a revision bump, and turn all of that into steps.
 
+pub(crate) mod foreign;
 pub(crate) mod key_choice;
 pub(crate) mod keys;
 mod members;
 pub(crate) mod quota;
 mod resume;
 mod revisions;
+mod safety_backup;
 pub(in crate::plan) mod settings;
 pub(crate) mod start_time;
 mod steps;
@@ -26,7 +28,8 @@ use crate::plan::base::releases::{declared_releases, pins, release_size};
 use crate::plan::base::transition::Transition;
 use crate::plan::changes::create::start;
 use crate::plan::changes::going_back;
-use crate::plan::model::{Plan, PlanKind, Proof, Refusal, RestoreSource, Rung};
+use crate::plan::changes::going_back::holdings::{self, OlderData};
+use crate::plan::model::{Carry, Plan, PlanKind, Proof, Refusal, RestoreChoices, RestoreSource, Rung};
 use crate::plan::preconditions::checks::{disk_space, health, hosts, min_members, safe_start};
 use crate::plan::preconditions::data_swap;
 use crate::plan::preconditions::data_swap::Notes;
@@ -39,7 +42,7 @@ use crate::units::{Problem, Version};
 const FOR_CLIENTS: [&str; 2] = [
     "the cluster is unavailable from when all members are stopped until they are started: a few seconds, or longer for \
      a large database",
-    "connections are dropped, existing watches and leases are lost, and clients must reconnect",
+    "connections are dropped, and clients must reconnect and read again what they watch",
 ];
 
 /// The inputs of a restore plan, in addition to those of every plan.
@@ -48,7 +51,15 @@ pub struct RestoreInput<'a> {
     pub input: Input<'a>,
     pub backup: &'a RestoreSource,
     pub begin: Begin,
-    /// Returns whether the controller has the packed data directories that the given run assembled from a v2 backup.
+    pub choices: RestoreChoices,
+    /// The backup has been opened without its leased keys, and today's are not wanted either.
+    pub omits_leased_keys: bool,
+    /// The restore builds a separate cluster, which has no clients yet.
+    pub is_copy: bool,
+    /// The backup or today's cluster has leases.
+    pub has_leases: bool,
+    /// Returns whether the controller has what the given run made from the backup: the packed data directories of a v2 backup,
+    /// or a snapshot with the holdings of that time.
     pub packed: &'a dyn Fn(&str) -> bool,
 }
 
@@ -95,14 +106,16 @@ pub(in crate::plan) fn check_before_installing(
             "either all members are restored or none",
         );
     }
-    let bump_revision = revisions::choose_bump(from, survey, findings);
+    let bump_revision = revisions::choose_bump(from, findings);
     let backup = &RestoreSource { bump_revision, ..from.backup.clone() };
     let from = &RestoreInput { backup, ..*from };
     revisions::check_bump(from, findings);
     target::known_release(from.input.cluster, from.input.knowledge, findings);
     means(from, findings);
     members::refuse_undeclared_quorum(&from.input, survey, findings);
-    warn_data_loss(from, survey, false, findings);
+    warn_data_loss(from, survey, findings);
+    ask_about_data(from, survey, findings);
+    carry(from, findings);
     bump_revision
 }
 
@@ -115,7 +128,7 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     // A resumed restore keeps the bump that it started with.
     let bump_revision = match &marker {
         Some(note) => note.bump_revision,
-        None => revisions::choose_bump(from, &survey, &mut findings),
+        None => revisions::choose_bump(from, &mut findings),
     };
     let backup = &RestoreSource { bump_revision, ..from.backup.clone() };
     let from = &RestoreInput { backup, ..*from };
@@ -156,11 +169,19 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
         let extra_space = room_for_restore(backup.size());
         disk_space::check_restore(input, &survey, release, extra_space, &binaries, &mut findings);
     }
+    let safety_backup = if under_way.is_none() { safety_backup::action(from, &survey, &mut findings) } else { None };
     crate::plan::base::releases::check_restore_tool(input, pins.values().copied(), &mut findings);
     let (Some(means), true) = (means, findings.refusals.is_empty()) else { return Err(findings.refusals) };
-    warn_data_loss(from, &survey, under_way.is_some(), &mut findings);
-    members::warn_undeclared(input, &survey, &mut findings);
+    warn_data_loss(from, &survey, &mut findings);
     settings::warn_of_unwritten(input, &survey, &mut findings);
+    let mut decisions = Findings::default();
+    ask_about_data(from, &survey, &mut decisions);
+    members::ask_about_undeclared(input, &survey, &mut decisions);
+    let carry = carry(from, &mut decisions);
+    // The run that began the restore has had its decisions, and the cluster may be down now.
+    if under_way.is_none() {
+        findings.warnings.extend(decisions.warnings);
+    }
     let under_way = under_way.filter(|note| resume::can_resume(from, note, means));
     let ingredients = steps::StepInputs {
         input,
@@ -173,6 +194,7 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
         members,
         binaries,
         to_make: to_create,
+        safety_backup,
         pins: &pins,
     };
     let steps = steps::steps(&ingredients);
@@ -181,6 +203,9 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let draft = Draft::new(PlanKind::Restore, existing_version(&survey).as_ref(), to).rungs([rung]);
     let mut plan = draft.releases(pins.values().copied()).finish(input, &survey, findings);
     plan.former_members = ingredients.replacement.member_list.iter().map(|member| member.id).collect();
+    // A restore that goes on has its data already.
+    plan.carry = carry.filter(|_| under_way.is_none());
+    plan.restore_choices = from.choices;
     going_back::review(&mut plan, input)?;
     crate::plan::changes::tools::add_to_rollback(&mut plan, input.inventory);
     Ok(plan)
@@ -242,44 +267,64 @@ fn means(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<RestoreMean
     None
 }
 
-fn warn_data_loss(from: &RestoreInput<'_>, survey: &Survey<'_>, resumed: bool, findings: &mut Findings) {
+fn carry(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<Box<Carry>> {
     let backup = from.backup;
+    let older = OlderData {
+        current_at: backup.taken_at,
+        revision: backup.v3.as_ref().map(|v3| v3.revision),
+        has_leases: from.has_leases,
+        has_authentication: backup.v3.as_ref().is_some_and(|v3| v3.has_authentication),
+        obstacle: backup.v2.is_some().then(|| "a backup with v2 keys cannot be edited".to_owned()),
+    };
+    let choices =
+        RestoreChoices { restores_leases: from.choices.restores_leases || from.omits_leased_keys, ..from.choices };
+    if from.is_copy { None } else { holdings::carry(&from.input, &older, choices, findings) }
+}
+
+/// Whether the backup is another cluster's. That of a copy's source is not.
+fn is_foreign(from: &RestoreInput<'_>) -> bool {
     let source = from.input.inventory.own_record().and_then(|own| own.copy_of.as_ref());
-    let is_of_source = source.is_some_and(|source| source.cluster == backup.cluster);
-    let is_foreign = backup.cluster != from.input.cluster.name && !is_of_source;
+    let is_of_source = source.is_some_and(|source| source.cluster == from.backup.cluster);
+    from.backup.cluster != from.input.cluster.name && !is_of_source
+}
+
+fn ask_about_data(from: &RestoreInput<'_>, survey: &Survey<'_>, findings: &mut Findings) {
+    let backup = from.backup;
+    let has_existing_data = survey.members.iter().any(|member| match member.status {
+        MemberState::HostUnknown { .. } => true,
+        MemberState::Absent { host } => host.data_without_member.as_ref().is_some_and(|data| data.has_member),
+        _ => member.facts().is_some_and(|facts| facts.data_dir.has_member),
+    });
+    if is_foreign(from) && has_existing_data {
+        let text = format!("all current data is replaced by the data of cluster {}", backup.cluster);
+        findings.rule(PlanRule::DataOfAnotherCluster).warn(text);
+    } else if let Some(why) = backup.why_foreign.as_ref().filter(|_| has_existing_data) {
+        let text = format!("all current data is replaced by a snapshot that seems to be of another cluster: {why}");
+        findings.rule(PlanRule::DataOfAnotherCluster).warn(text);
+    }
+    let v2_keys = survey.serving().filter_map(|(_, etcd)| etcd.v2_keys).max().unwrap_or_default();
+    if backup.v2.is_none() && v2_keys > 0 {
+        findings
+            .rule(PlanRule::V2KeysNotInBackup)
+            .warn(format!("the cluster has {v2_keys} v2 keys, but the backup has none"));
+    }
+}
+
+fn warn_data_loss(from: &RestoreInput<'_>, survey: &Survey<'_>, findings: &mut Findings) {
+    let backup = from.backup;
+    let is_foreign = is_foreign(from);
     let now = survey.serving().filter_map(|(_, etcd)| etcd.revision).max();
     let behind = match (now, &backup.v3) {
         (Some(now), Some(v3)) if now.0.checked_sub(v3.revision.0) == Some(1) => " (1 revision)".to_owned(),
         (Some(now), Some(v3)) if now > v3.revision => format!(" ({} revisions)", now.0 - v3.revision.0),
         _ => String::new(),
     };
-    let has_existing_data = survey.members.iter().any(|member| match member.status {
-        MemberState::HostUnknown { .. } => true,
-        MemberState::Absent { host } => host.data_without_member.as_ref().is_some_and(|data| data.has_member),
-        _ => member.facts().is_some_and(|facts| facts.data_dir.has_member),
-    });
     // Revisions of different clusters are not comparable.
-    let lost = match is_foreign && has_existing_data {
-        true => format!("all current data is replaced by the data of cluster {}", backup.cluster),
-        false if backup.snapshot_file.is_some() && has_existing_data => {
-            "all current data is replaced by the snapshot. Check that it is from this cluster, because the file does \
-             not record that"
-                .to_owned()
-        }
-        false => {
-            format!("the restored cluster will not contain any write made since {}{behind}", backup.taken_at)
-        }
-    };
+    let behind = if is_foreign || backup.why_foreign.is_some() { "" } else { &behind };
+    let lost = format!("the restored cluster will not contain any write made since {}{behind}", backup.taken_at);
     findings.rule(PlanRule::RestoreLosesWrites).warn(lost);
     if backup.snapshot_file.as_ref().is_some_and(|file| file.is_database) {
         findings.rule(PlanRule::RestoreLosesWrites).warn(DATABASE_WARNING);
-    }
-    revisions::warn(from, now, resumed, findings);
-    let v2_keys = survey.serving().filter_map(|(_, etcd)| etcd.v2_keys).max().unwrap_or_default();
-    if backup.v2.is_none() && v2_keys > 0 {
-        findings
-            .rule(PlanRule::V2KeysNotInBackup)
-            .warn(format!("the cluster has {v2_keys} v2 keys, but the backup has none"));
     }
     for alarm in backup.v3.iter().flat_map(|v3| &v3.alarms) {
         let text = format!(

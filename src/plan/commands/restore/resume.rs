@@ -34,7 +34,7 @@ pub(super) fn find(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<R
     };
     let to = &from.input.cluster.version;
     if note.kind == ReplacementKind::Restore && note.source == from.backup.id && note.to == *to {
-        if let Some(asked) = from.backup.bump_revision.filter(|asked| note.bump_revision.unwrap_or(0) != *asked) {
+        if let Some(asked) = from.choices.bump_revision.filter(|asked| note.bump_revision.unwrap_or(0) != *asked) {
             refuse_other_bump(&note, asked, findings);
         }
         return Some(note);
@@ -52,7 +52,7 @@ pub(super) fn find(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<R
             "finish it (",
             FixStep::Mention(note.invocation()),
             format!(", with version = \"{}\" in the spec), or abandon it with ", note.to),
-            start_over(from.backup.bump_revision, &argument(from.backup)),
+            start_over(&argument(from.backup)),
             ", which moves any existing data aside"
         )),
     );
@@ -119,7 +119,7 @@ pub(super) fn with_actual_phase(note: Replacement, survey: &Survey<'_>, findings
             .expected("acknowledged writes are discarded only at your explicit request")
             .fix(fix!(
                 "run ",
-                start_over(note.bump_revision, note.backup()),
+                start_over(note.backup()),
                 " to restore all members again. The later writes are lost, but remain in the data that is moved \
                  aside"
             )),
@@ -172,10 +172,11 @@ pub(super) fn check(
 }
 
 /// Returns whether the restore can be resumed. All members' data must come from the same assembly, so the restore
-/// starts over if the original run's packed directories are gone.
+/// starts over if the files that the original run has made are gone.
 pub(super) fn can_resume(from: &RestoreInput<'_>, note: &Replacement, means: RestoreMeans) -> bool {
     let id = note.id.as_deref().unwrap_or_default();
-    means != RestoreMeans::ForceNewCluster || !replaces(note) || (from.packed)(id)
+    let is_made_here = means == RestoreMeans::ForceNewCluster || note.has_holdings;
+    !is_made_here || !replaces(note) || (from.packed)(id)
 }
 
 /// Refuses to resume if a member has disappeared. The others may have accepted writes since they started, and it has no
@@ -187,7 +188,7 @@ fn refuse_missing_member(made: &CreateAction, backup: &RestoreSource, findings: 
             made.member
         ))
         .expected("a restore must finish with the members that it started with")
-        .fix(fix!("start over with ", start_over(backup.bump_revision, &argument(backup)))),
+        .fix(fix!("start over with ", start_over(&argument(backup)))),
     );
 }
 
@@ -234,6 +235,7 @@ pub(super) fn replacement(
         over: over(from, survey),
         source: from.backup.id.clone(),
         bump_revision: from.backup.bump_revision,
+        has_holdings: false,
         // All members have identical data, so none has to wait for another.
         first: members.keys().cloned().collect(),
         then: Vec::new(),

@@ -1,38 +1,31 @@
-//! Decides whether a restore can bump the revision, and warns about the effect on watchers if it does not.
+//! Decides by how much a restore bumps the revision, or asks to go on without a bump.
 
-use crate::facts::survey::Survey;
 use crate::knowledge::{Feature, Knowledge};
 use crate::plan::base::findings::Findings;
-use crate::plan::changes::going_back::revisions::{RESTART_KUBERNETES, recommended_bump};
+use crate::plan::changes::going_back::revisions::{ASKED_FOR_NONE, Reached, ask_about_revisions};
 use crate::plan::commands::restore::RestoreInput;
 use crate::plan::model::RestoreSource;
 use crate::plan::rules::PlanRule;
-use crate::units::{Fix, Problem, Revision, Version, fix, mention};
+use crate::units::{Fix, Problem, Version, fix, mention};
 
-/// Returns the bump of a new restore. The API server keeps serving what it has cached unless the revision rises, so
-/// Kubernetes data gets one by default. A bump of 0 asks for none.
-pub(super) fn choose_bump(from: &RestoreInput<'_>, survey: &Survey<'_>, findings: &mut Findings) -> Option<u64> {
+/// Returns the bump of a new restore. A copy has no clients yet, so it keeps the history of its source.
+pub(super) fn choose_bump(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<u64> {
     let backup = from.backup;
-    if let Some(asked) = backup.bump_revision {
-        return Some(asked).filter(|asked| *asked > 0);
+    let asked = from.choices.bump_revision;
+    if from.is_copy {
+        return asked.filter(|asked| *asked > 0);
     }
-    let v3 = backup.v3.as_ref().filter(|v3| v3.kubernetes)?;
-    if bump_obstacle(backup, from.input.knowledge, &from.input.cluster.version).is_some() {
-        return None;
-    }
-    let live = survey.serving().filter_map(|(_, etcd)| etcd.revision).max();
-    let highest = live.unwrap_or_default().max(v3.highest_revision);
-    let bump = recommended_bump(highest.0.saturating_sub(v3.revision.0));
-    findings.rule(PlanRule::RevisionsGoBack).warn(format!(
-        "this looks like Kubernetes data, so the revision is bumped by {bump}, which makes the API servers reload. To keep \
-         the revision and its history, add -bump-revision=0"
-    ));
-    if live.is_none() {
-        findings.rule(PlanRule::RevisionsGoBack).warn(format!(
-            "no member reports its revision. If another tool has raised it above {}, give a larger -bump-revision",
-            v3.revision.0.saturating_add(bump)
-        ));
-    }
+    let obstacle = bump_obstacle(backup, from.input.knowledge, &from.input.cluster.version);
+    let why_not =
+        obstacle.map(|obstacle| obstacle.why).or_else(|| (asked == Some(0)).then(|| ASKED_FOR_NONE.to_owned()));
+    let (Some(v3), None) = (&backup.v3, &why_not) else {
+        let is_kubernetes = backup.v3.as_ref().is_some_and(|v3| v3.kubernetes);
+        ask_about_revisions(&why_not.unwrap_or_default(), is_kubernetes, findings);
+        return asked.filter(|asked| *asked > 0);
+    };
+    let reached = Reached::of(&from.input, v3.highest_revision.max(v3.revision), v3.kubernetes);
+    let bump = asked.unwrap_or_else(|| reached.bump_from(v3.revision));
+    reached.check_bump(v3.revision, bump, findings);
     Some(bump)
 }
 
@@ -47,7 +40,7 @@ pub(super) fn check_bump(from: &RestoreInput<'_>, findings: &mut Findings) {
     findings.rule(PlanRule::BumpRevisionSupported).refuse(
         Problem::observed(why)
             .expected("-bump-revision needs a restore tool that has --bump-revision and --mark-compacted")
-            .fix(fix!(hint, ", or restore without -bump-revision and restart every client that watches keys")),
+            .fix(fix!(hint, ", or leave out -bump-revision")),
     );
 }
 
@@ -79,36 +72,4 @@ fn bump_obstacle(backup: &RestoreSource, knowledge: &Knowledge, to: &Version) ->
             ", and restore that file"
         ),
     })
-}
-
-/// Warns if the revision will decrease. `live` is the cluster's current revision. The bump of a resumed restore cannot
-/// change, so no other is recommended for it.
-pub(super) fn warn(from: &RestoreInput<'_>, live: Option<Revision>, resumed: bool, findings: &mut Findings) {
-    let backup = from.backup;
-    let to = &from.input.cluster.version;
-    let Some(v3) = &backup.v3 else { return };
-    let behind = live.map_or(0, |live| live.0.saturating_sub(v3.revision.0));
-    let recommended = recommended_bump(behind);
-    let obstacle = bump_obstacle(backup, from.input.knowledge, to);
-    let text = match (backup.bump_revision, obstacle) {
-        (Some(bump), _) if resumed || bump > behind => return,
-        (Some(bump), _) => format!(
-            "the cluster is {behind} revisions ahead of the backup, so a bump of {bump} is too small: use \
-             -bump-revision={recommended}"
-        ),
-        (None, None) if !resumed && !v3.kubernetes => format!(
-            "watchers will see the revision decrease: restart clients that cache keys, or restore with \
-             -bump-revision={recommended}"
-        ),
-        (None, obstacle) if v3.kubernetes => format!(
-            "this looks like Kubernetes data, and its controllers keep stale caches when the revision decreases: \
-             {RESTART_KUBERNETES} after the restore{}",
-            obstacle.map(|obstacle| format!(" ({})", obstacle.why)).unwrap_or_default()
-        ),
-        (None, _) => {
-            "clients will reconnect and watchers will see the revision decrease, so restart watchers that keep caches"
-                .to_owned()
-        }
-    };
-    findings.rule(PlanRule::RevisionsGoBack).warn(text);
 }

@@ -11,8 +11,8 @@ use crate::plan::base::{estimate, releases};
 use crate::plan::changes::create;
 use crate::plan::commands::restore::resume;
 use crate::plan::model::{
-    Action, BinaryChange, CreateAction, DowngradeOrder, Gate, Proof, ReleasePin, ReplaceAction, Replacement,
-    ReplacementPhase, RestoreAction, RestoreMember, RestoreSource, Step, Undo,
+    Action, BackupAction, BinaryChange, CreateAction, DowngradeOrder, Gate, Proof, ReleasePin, ReplaceAction,
+    Replacement, ReplacementPhase, RestoreAction, RestoreMember, RestoreSource, Step, Undo,
 };
 use crate::plan::preconditions::path::downgrade_path;
 use crate::units::{MemberName, Sha256, Version};
@@ -30,6 +30,7 @@ pub struct StepInputs<'a> {
     pub members: BTreeMap<MemberName, RestoreMember>,
     pub binaries: BTreeMap<MemberName, BinaryChange>,
     pub to_make: Vec<CreateAction>,
+    pub safety_backup: Option<BackupAction>,
     pub replacement: Replacement,
     pub pins: &'a BTreeMap<String, &'a ReleasePin>,
 }
@@ -39,6 +40,10 @@ pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
     let mut steps = Vec::new();
     if resume::replaces(&from.replacement) {
         add_preparation(from, &mut steps);
+        if let Some(action) = from.safety_backup.clone() {
+            let why = "today's data can be restored in turn. The backup is taken while the restored data is staged";
+            crate::plan::steps::backup::push_steps(from.input.cluster, from.survey, action, why, &mut steps);
+        }
         stop_and_replace(from, &mut steps);
     } else if from.records_phase {
         steps.push(mark_starting_step(from));

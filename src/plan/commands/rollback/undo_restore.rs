@@ -1,23 +1,24 @@
 //! Gives up a restore that cannot finish, and returns every member to the data and the binary that it had before.
 //!
-//! Each step only renames, and does nothing where it is done already. So the same command finishes an interrupted run.
+//! Each step can be repeated, and one that renames does nothing where it is done already. So the same command finishes an interrupted run.
 
 use crate::facts::profile::WAL_DIR;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::base::estimate;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
-use crate::plan::changes::going_back::revisions::RESTART_KUBERNETES;
+use crate::plan::changes::going_back::revisions;
 use crate::plan::commands::rollback::{Rollback, assemble};
 use crate::plan::model::{
     Action, BinaryChange, Gate, MemberReplacement, Refusal, ReplaceAction, Replacement, Step, Undo,
 };
 use crate::plan::preconditions::checks::safe_start;
 use crate::plan::preconditions::data_swap::{self, Notes, lacks_previous_data, may_have_served, why_not_undoable};
+use crate::plan::preconditions::needs::Watchers;
 use crate::plan::rules::PlanRule;
 use crate::units::{MemberName, Problem, fix, is_below, quorate};
 
-pub(crate) fn plan(input: &Input<'_>) -> Result<Rollback, Vec<Refusal>> {
+pub(crate) fn plan(input: &Input<'_>, watchers: &Watchers) -> Result<Rollback, Vec<Refusal>> {
     let note = match data_swap::notes(input.inventory) {
         Notes::None => {
             let start = quorate!("apply");
@@ -46,15 +47,11 @@ pub(crate) fn plan(input: &Input<'_>) -> Result<Rollback, Vec<Refusal>> {
     if may_have_served(&survey) {
         let text = "what clients have written to the restored data is lost. That data is moved aside, and not deleted";
         findings.rule(PlanRule::WritesLost).warn(text);
-        let amount = note.bump_revision.map_or_else(String::new, |bump| format!(", and the bump of {bump} is undone"));
-        findings.rule(PlanRule::RevisionsGoBack).warn(format!(
-            "watchers of the restored data will miss changes{amount}. Afterwards, restart the clients that watch or cache. \
-             For Kubernetes, {RESTART_KUBERNETES}"
-        ));
     }
     let clients = vec!["the cluster is unavailable until the members have started again".to_owned()];
     let mut plan = assemble(input, &survey, &note.to, &note.from, findings, steps(input, &note), clients);
     plan.undoes_restore = true;
+    revisions::attach(&mut plan, input, watchers)?;
     Ok(Rollback::Plan(Box::new(plan)))
 }
 

@@ -172,5 +172,5 @@ pub(crate) fn warn_of_old_members(cluster: &Cluster, inventory: &Inventory) -> O
          clusters may take writes. If this is a drill, restore with -as-copy instead",
         listed(each.iter())
     );
-    Some(Note::of(PlanRule::MemberNotDeclared, text))
+    Some(Note::of(PlanRule::OldMembersStopped, text))
 }

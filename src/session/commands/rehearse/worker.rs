@@ -19,7 +19,6 @@ use crate::erased::json;
 use crate::erased::tasks::Runtime;
 use crate::execute::event::Event;
 use crate::journal::{Ending, Entry};
-use crate::plan::commands::restore::Begin;
 use crate::plan::commands::rollback::{RollbackMethod, RollbackRequest};
 use crate::plan::model::{Action, PhaseKind, Plan, StepId};
 use crate::runtime::member_args;
@@ -219,9 +218,8 @@ impl Worker {
 
     async fn restore(&self, phase: &mut Phase) -> Result<(), SessionError> {
         let session = self.open_locked(&self.job.blueprint.before)?;
-        // The clone has no clients, and must keep the history of the original.
         let source = RestoreOrigin::Backup(self.job.backup.clone());
-        let mut planned = session.plan_restore(&source, Begin::Anew, Some(0), &|_| {}).await?;
+        let mut planned = session.plan_restore_of_clone(&source, &|_| {}).await?;
         // A spec has the same options for all members, but live members may differ.
         for step in planned.plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps) {
             if let Action::CreateMember(create) = &mut step.action
