@@ -42,12 +42,15 @@ impl Walk<'_> {
 
     pub fn roll_back(&mut self, by_points: bool) -> Checked {
         let args: &[&str] = if by_points { &["rollback", "-points"] } else { &["rollback"] };
+        let held = self.hand_over_lock();
         let ran = self.change(args, None)?;
+        self.check_still_held(held.as_ref(), &ran)?;
         self.check_named_version(&ran)
     }
 
     /// Takes a backup, and restores that or an older one.
     pub fn restore(&mut self, age: usize) -> Checked {
+        self.hand_over_lock();
         self.quorate.run(&["backup"])?;
         let backups = self.backups()?;
         let Some((_, id)) = backups.iter().rev().nth(age).or(backups.first()) else { return Ok(()) };
@@ -55,7 +58,12 @@ impl Walk<'_> {
         let etcdctl = |args: &[&str]| client.etcdctl(&client.any_healthy_endpoint()?, args);
         let key = format!("{WRITTEN_AFTER_BACKUP}/{}", self.counts.changes);
         let is_written = etcdctl(&["put", &key, "value"]).is_ok();
+        let held = self.hand_over_lock();
         let ran = self.change(&["restore", id], None)?;
+        self.check_still_held(held.as_ref(), &ran)?;
+        if is_written && ran.is_done() {
+            self.check_can_be_brought_back(&key, &ran)?;
+        }
         if is_written && ran.is_done() && shell::retry(SECONDS_TO_CONFIRM, || etcdctl(&["get", &key]))?.contains(&key) {
             return Err(FailureKind::FalseClaim.because("the restored cluster has a key that is newer than the backup"));
         }

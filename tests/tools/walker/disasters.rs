@@ -52,9 +52,9 @@ impl<'a> Walk<'a> {
         self.counts.disasters += 1;
         let before = self.describe_source()?;
         let args = ["restore", "-as-copy", "-auto-approve", "-lock-timeout=60s", &id];
-        let mut ran = self.spare_checkout()?.run_until(&args, cut)?;
+        let mut ran = self.spare_checkout()?.run_deciding(&args, cut)?;
         if ran.was_cut {
-            ran = self.spare_checkout()?.run(&args)?;
+            ran = self.spare_checkout()?.run_deciding(&args, None)?;
         }
         require(ran.is_done() && ran.says("data age"), "drift was clear, but the drill has failed")?;
         self.check_spare_has_key()?;
@@ -75,7 +75,7 @@ impl<'a> Walk<'a> {
         self.counts.disasters += 1;
         self.kill_all()?;
         let new_site = self.spare_checkout()?;
-        let rebuilt = new_site.run(&["restore", "-auto-approve", &id])?;
+        let rebuilt = new_site.run_deciding(&["restore", "-auto-approve", &id], None)?;
         require(rebuilt.is_done() && rebuilt.says("Keep them off"), "the rebuild fails, or names no old member")?;
         self.check_spare_has_key()?;
         let own_backups = self.backups()?;

@@ -10,6 +10,7 @@ mod client;
 mod commands;
 mod disasters;
 mod faults;
+mod holdings;
 mod hosts;
 mod load;
 mod mix_ups;
@@ -89,6 +90,8 @@ pub enum FailureKind {
     Hang,
     LostWrite,
     Stall,
+    /// A lock, a login or the revision has gone back unasked, or the data that a restore has replaced has no backup.
+    WentBack,
     /// A member or a run has not outlasted an absent controller.
     LeftDown,
     /// The second cluster has changed, or was taken for the first.

@@ -108,7 +108,7 @@ impl Walk<'_> {
                     return Err(FailureKind::FalseClaim.because(format!("a stale checkout's {command} says {alarm:?}")));
                 }
             }
-            if stale.run(&["recover", "-auto-approve"])?.has_started_run() {
+            if stale.run_deciding(&["recover", "-auto-approve"], None)?.has_started_run() {
                 return Err(FailureKind::FalseClaim.because("a stale checkout recovers a healthy cluster"));
             }
         }

@@ -56,6 +56,20 @@ impl Ran {
         !self.claims_of_success().is_empty()
     }
 
+    /// Returns the options that a refusal for decisions asks for.
+    fn open_decisions(&self) -> Vec<&str> {
+        if self.succeeded() || self.has_started_run() || !self.says("If you accept that") {
+            return Vec::new();
+        }
+        let options = self.output.split_whitespace().filter(|word| word.starts_with("-accept="));
+        Vec::from_iter(options.collect::<std::collections::BTreeSet<_>>())
+    }
+
+    /// Whether the plan had this decision.
+    pub fn has_decided(&self, rule: &str) -> bool {
+        self.says(&format!("({rule})"))
+    }
+
     pub fn has_started_run(&self) -> bool {
         self.says(RUN_STARTED)
     }
@@ -82,6 +96,20 @@ impl Quorate<'_> {
 
     pub fn run(&self, args: &[&str]) -> Checked<Ran> {
         self.run_until(args, None)
+    }
+
+    /// Accepts the decisions that a refusal names, which must be all that the plan has.
+    pub fn run_deciding(&self, args: &[&str], cut: Option<Cut>) -> Checked<Ran> {
+        let ran = self.run_until(args, cut)?;
+        let options = ran.open_decisions();
+        if options.is_empty() {
+            return Ok(ran);
+        }
+        let again = self.run_until(&[args, &options].concat(), cut)?;
+        if again.open_decisions().is_empty() {
+            return Ok(again);
+        }
+        Err(FailureKind::UselessAdvice.because("a plan's decisions have taken more than one further command"))
     }
 
     /// Fails if quorate crashes or hangs.

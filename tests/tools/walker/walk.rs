@@ -302,7 +302,7 @@ impl Walk<'_> {
         let minor_before = self.cluster_version();
         let words: Vec<&str> = [args[0], "-auto-approve"].into_iter().chain(args[1..].iter().copied()).collect();
         let outlasting = self.members_to_outlast(args[0], cut);
-        let ran = self.quorate.run_until(&words, cut)?;
+        let ran = self.quorate.run_deciding(&words, cut)?;
         self.check_absence(&outlasting, &ran)?;
         self.counts.changes += 1;
         if ran.says("~ version") {

@@ -16,7 +16,7 @@ break_members_during_restore() {
 
 # is_undone VERSION
 is_undone() {
-  run_expect 0 quorate rollback -undo-restore -auto-approve -var "release=$1"
+  run_expect 0 quorate rollback -undo-restore -auto-approve -accept=revisions-go-back -accept=locks-go-back -var "release=$1"
   at_version "$1"
   assert_matches_backup "$latest" -
   no_markers
@@ -73,7 +73,7 @@ apply 3.6.18
 break_members_during_restore 3.5.37
 previous=$SPEC/members/m2/data.quorate-replaced-$(basename "$(dirname "$(journal)")")
 mv "$previous" "$WORK/previous"
-run_expect 1 quorate rollback -undo-restore -auto-approve -var release=3.6.18
+run_expect 1 quorate rollback -undo-restore -auto-approve -accept=revisions-go-back -accept=locks-go-back -var release=3.6.18
 assert_contains "$ERR" "the previous data of m2 is no longer"
 mv "$WORK/previous" "$previous"
 kill_at outcome replace-data rollback -undo-restore -var release=3.6.18

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A restore can leave out old locks. In the full suite, two real nodes of Patroni keep their primary through every change.
+# A restore can leave out all leased keys. In the full suite, two real nodes of Patroni keep their primary through every change.
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
 
@@ -8,17 +8,14 @@ old=3.5.37 new=3.6.18
 use_process_spec patroni 'soak = "0s"' 'verify = "hash"'
 apply "$old"
 
-log "the plan warns of the lock, and -without-leased-keys leaves it out"
+log "-without-leased-keys leaves out the lock"
 run_expect 0 etcdctl3 lease grant 3600
 lease=$(cut -d ' ' -f 2 <<<"$OUT")
 etcdctl3 put "--lease=$lease" /service/other/leader pg1
 etcdctl3 put "--lease=$lease" /service/other/members/pg1 '{"conn_url":"postgres://pg1/postgres","api_url":"http://pg1/patroni"}'
 etcdctl3 put /service/other/initialize 1
 backup_now "$old"
-run_expect 0 quorate restore -dry-run -var "release=$old" "$BACKUP"
-assert_contains "$OUT" "(locks-go-back)"
 restore "$old" -without-leased-keys
-assert_not_contains "$RESTORED" "(locks-go-back)"
 for member in m1 m2 m3; do
   assert_output /service/other/initialize "the keys of $member" \
     etcdctl_at "$(endpoint "$member")" get --prefix --keys-only --consistency=s /service/
@@ -84,7 +81,7 @@ forget_logs
 log "an upgrade, a defragmentation and a replacement"
 apply "$new"
 run_expect 0 quorate rollback -points -dry-run -var "release=$new"
-assert_contains "$OUT" "(locks-go-back)"
+assert_contains "$OUT" "Decision: The leases and their keys go back"
 run_expect 0 quorate defrag -auto-approve -var "release=$new"
 apply "$new" -replace=m1
 primary_stays 1 2
@@ -95,5 +92,5 @@ api 1 switchover -d '{"leader": "pg1", "candidate": "pg2"}'
 wait_for 30 "pg2 is the primary" api 2 primary
 wait_for 40 "pg1 is a replica" api 1 replica
 forget_logs
-restore "$new" -without-leased-keys
+restore "$new"
 primary_stays 2 1

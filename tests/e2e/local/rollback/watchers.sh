@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Rollback points and a recovery take the revision back. A watcher of Kubernetes data must then be told to reload.
+# Rollback points and a recovery take the revision back. A watcher must then be told to reload, and a lock must stay.
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance members recover
 
@@ -41,10 +41,14 @@ run_expect 0 quorate apply -auto-approve
 upgrade_under_writes 3.6.18
 
 log "rollback points"
+lease=$(ctl m1 lease grant 600 | cut -d ' ' -f 2)
+ctl m1 put --lease "$lease" /leader today
 run_expect 0 "$QUORATE" -chdir="$SPEC" rollback -points -auto-approve
 assert_contains "$OUT" "Bumped: revisions"
-assert_contains "$OUT" "Stays: members, addresses, certificates, options, paths and tools"
+assert_contains "$OUT" "Stays: leases, members, addresses, certificates, users, options, paths and tools"
 at_version 3.5.37
+assert_output today "the lock" ctl m3 get /leader --print-value-only
+assert_contains "$(ctl m2 lease timetolive "$lease" --keys)" "attached keys([/leader])"
 must_reload "$seen" "before 25"
 
 log "a recovery from a member that lacks the last writes"
@@ -71,6 +75,6 @@ must_reload "$seen" "before 25"
 
 log "-bump-revision=0 keeps the history"
 upgrade_under_writes 3.7.5
-run_expect 0 quorate rollback -points -bump-revision=0 -auto-approve
+run_expect 0 quorate rollback -points -bump-revision=0 -accept=locks-go-back -auto-approve
 assert_contains "$OUT" "restart the API servers"
 assert_at_most "$(revision m1)" "$seen" "the revision"
