@@ -17,6 +17,11 @@ variable "cache_dir" {
   default     = ".quorate"
 }
 
+variable "backup_key" {
+  type        = string
+  description = "The public key that backups are encrypted to, from `age-keygen -o key.txt`."
+}
+
 quorate {
   state "s3" {
     bucket   = "quorate"
@@ -48,6 +53,10 @@ cluster "inventory" {
 
   rollout {
     min_members = 3 # refuses a partial list
+  }
+
+  backup {
+    encrypt_to = [var.backup_key]
   }
 
   member "inventory" {

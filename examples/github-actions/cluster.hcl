@@ -1,5 +1,10 @@
 # The spec that quorate.yml plans, applies and checks. Each job starts from an empty checkout, so the state is in S3.
 
+variable "backup_key" {
+  type        = string
+  description = "The public key that backups are encrypted to, from `age-keygen -o key.txt`. Set it in prod.auto.hclvars."
+}
+
 quorate {
   state "s3" {
     bucket = "quorate"
@@ -18,6 +23,10 @@ cluster "prod" {
 
   runtime "systemd" {
     adopt = true
+  }
+
+  backup {
+    encrypt_to = [var.backup_key]
   }
 
   member "m1" { address = "10.0.0.11" }

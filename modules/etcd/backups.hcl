@@ -25,6 +25,6 @@ backup "v2-backup-3.x" {
   barrier_needed = "3.0..3.5"
   barrier_reads  = 2
   what           = "etcdctl backup copies a running member's data directory, after two quorum reads through that member. Together with the v3 snapshot, it covers all of the cluster's data."
-  why            = "Without the reads, the last acknowledged write is missing (12 of 12 attempts on 3.1.20 and 3.3.27): its commit is not in the WAL yet, and a restore drops entries that are not known to be committed. With the reads, 12 of 12 backups were complete. From 3.4, the reads require the member to serve the v2 API (enable-v2)."
+  why            = "Without the reads, the last acknowledged write is missing (12 of 12 attempts on 3.1.20 and 3.3.27): its commit is not in the WAL yet, and a restore drops entries that are not known to be committed. With the reads, 12 of 12 backups were complete. If the v2 API is off (enable-v2), two other requests that go through raft take their place."
   sources        = ["observed 3.1.20, 3.2.32, 3.3.27, 3.4.23, 3.5.33"]
 }

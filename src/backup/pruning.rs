@@ -7,6 +7,7 @@ use super::formats::manifest::Listing;
 use super::formats::scope::BackupScope;
 use super::formats::surplus::{Pruning, decide_pruning};
 use super::formats::trust::Trust;
+use super::formats::undo_points;
 use super::origin::Sifted;
 use super::repository::Repository;
 use crate::facts::origin::DoubtReason;
@@ -21,8 +22,11 @@ impl Repository {
         needed: &BTreeMap<String, String>,
     ) -> Result<Pruning, BackupError> {
         let Sifted { credible, doubtful } = self.sift(scope.own(self.list()?), &Trust::of(cluster))?;
+        // A run has found `needed` before it took its backup, which may be the one that shows a deletion.
+        let mut all_needed = undo_points::kept(&credible);
+        all_needed.extend(needed.clone());
         let own = Listing { complete: credible, broken: Vec::new() };
-        let mut pruning = decide_pruning(own, &scope.cluster, cluster.backup.keep, needed);
+        let mut pruning = decide_pruning(own, &scope.cluster, cluster.backup.keep, &all_needed);
         pruning.keep.extend(doubtful.into_iter().map(|(backup, reason)| (backup, why_not_counted(reason))));
         Ok(pruning)
     }
@@ -36,7 +40,7 @@ impl Repository {
     ) -> Result<Vec<String>, BackupError> {
         let mut removed = Vec::new();
         for backup in self.pruning(cluster, scope, needed)?.remove {
-            if self.root.remove_backup(&backup.manifest.id)? {
+            if self.remove(&backup)? {
                 removed.push(backup.manifest.id);
             }
         }

@@ -41,7 +41,7 @@ pub(crate) fn rename(
         // An interrupted attempt may have replaced the signature, and not yet the manifest.
         let was_signed = from.is_signed(backup, trust)? || signed::is_signed(&*original, FILE, &renamed_text, trust)?;
         let key = if was_signed { key } else { None };
-        if source.is_local() || target.is_local() {
+        if from.is_local(backup) || target.is_local() {
             signed::write_signature(&*original, FILE, &renamed_text, key)?;
             rewrite_manifest(&renamed)?;
             continue;

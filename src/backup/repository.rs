@@ -20,8 +20,8 @@ use super::stores::background::{Job, in_background};
 use super::stores::copy::{BackupCopy, StoredPart};
 use super::stores::encoding::Encoding;
 use super::stores::folder::interface::Folder;
-use super::stores::folder::{self, LocalFolder};
-use super::taking::request::{Progress, Request};
+use super::stores::folder::{self, LocalFolder, Withheld};
+use super::taking::request::{Progress, Purpose, Request};
 use super::taking::take::{self, HiddenBackup};
 use super::taking::v3_compare::LiveMember;
 use crate::crypto::SigningKey;
@@ -29,11 +29,12 @@ use crate::facts::origin::Doubts;
 use crate::facts::setup::ClusterSetup;
 use crate::spec::model::{BackupPolicy, StoreLocation};
 use crate::store::Bucket;
-use crate::units::Bytes;
+use crate::units::{Bytes, looks_like_url};
 
 #[derive(Debug, Clone)]
 pub(crate) struct Repository {
     pub(super) root: Arc<dyn Folder>,
+    withheld: Option<Withheld>,
     /// For new backups. Each existing one has its own.
     encoding: Encoding,
 }
@@ -50,7 +51,7 @@ pub(crate) struct PendingBackup {
 pub(crate) struct Occasion<'a> {
     /// The member that the test restore is compared with, which spares the source the reads.
     pub follower: Option<LiveMember<'a>>,
-    pub precedes_change: bool,
+    pub purpose: Purpose,
     /// The backup may never be kept, so the store must not be written to before that.
     pub is_tentative: bool,
     pub setup: ClusterSetup,
@@ -60,11 +61,35 @@ pub(crate) struct Occasion<'a> {
 
 impl Repository {
     pub fn of(policy: &BackupPolicy) -> Self {
-        Self { root: folder::of(policy), encoding: Encoding::of(policy) }
+        Self { root: folder::of(policy), withheld: Withheld::of(policy), encoding: Encoding::of(policy) }
     }
 
     pub fn in_dir(dir: &Path) -> Self {
-        Self { root: Arc::new(LocalFolder(dir.to_owned())), encoding: Encoding::default() }
+        Self::at(Arc::new(LocalFolder(dir.to_owned())))
+    }
+
+    fn at(root: Arc<dyn Folder>) -> Self {
+        Self { root, withheld: None, encoding: Encoding::default() }
+    }
+
+    /// Returns where new backups go. This alone keeps plain ones out of a bucket, whichever plan takes them.
+    fn destination(&self) -> &Arc<dyn Folder> {
+        match &self.withheld {
+            Some(withheld) if withheld.takes_new_data => &withheld.folder,
+            _ => &self.root,
+        }
+    }
+
+    /// Returns the folder that has a listed backup.
+    fn place_of(&self, backup: &StoredBackup) -> &Arc<dyn Folder> {
+        match &self.withheld {
+            Some(withheld) if backup.path.starts_with(withheld.folder.path()) => &withheld.folder,
+            _ => &self.root,
+        }
+    }
+
+    pub(super) fn is_local(&self, backup: &StoredBackup) -> bool {
+        self.place_of(backup).is_local()
     }
 
     /// Finds the backup at a store's URL, in the same store as `beside`, or in a directory. Returns `None` for any other
@@ -74,9 +99,12 @@ impl Repository {
         if let Some(location) = path.to_str().and_then(|url| StoreLocation::from_url(url, beside)) {
             let location = location.map_err(no_path)?;
             let id = location.prefix.rsplit('/').next().unwrap_or_default();
-            let found = Self { root: Arc::new(Bucket::at(&location.parent())), encoding: Encoding::default() };
+            let found = Self::at(Arc::new(Bucket::at(&location.parent())));
             let backup = found.list()?.find(id)?.ok_or_else(|| no_path("there is no backup at this URL"))?;
             return Ok(Some((found, backup)));
+        }
+        if !path.exists() && path.to_str().is_some_and(looks_like_url) {
+            return Err(no_path("it looks like a URL, but that of a backup begins with s3:// or az://"));
         }
         if !path.is_dir() {
             return Ok(None);
@@ -87,7 +115,23 @@ impl Repository {
     }
 
     pub fn list(&self) -> Result<Listing, BackupError> {
-        self.root.backups()
+        let mut listing = self.root.backups()?;
+        if let Some(withheld) = &self.withheld {
+            let Listing { complete, broken } = withheld.folder.backups()?;
+            listing.complete.extend(complete);
+            listing.broken.extend(broken);
+            listing.sort();
+        }
+        Ok(listing)
+    }
+
+    /// Returns `false` if the backup has to stay. A bucket loses none while it gets none, because a controller's disk may
+    /// not outlast its job.
+    pub(super) fn remove(&self, backup: &StoredBackup) -> Result<bool, BackupError> {
+        if self.destination().is_local() && !self.is_local(backup) {
+            return Ok(false);
+        }
+        self.place_of(backup).remove_backup(&backup.manifest.id)
     }
 
     /// Returns the complete backup with this ID, if any.
@@ -117,16 +161,18 @@ impl Repository {
 
     /// Takes and verifies a backup, for [`Self::keep`].
     pub async fn take(&self, request: Request<'_>, occasion: Occasion<'_>) -> Result<PendingBackup, BackupError> {
-        let Occasion { follower, precedes_change, is_tentative, setup, scope, scratch } = occasion;
+        let Occasion { follower, purpose, is_tentative, setup, scope, scratch } = occasion;
         let mut circumstances = take::Circumstances {
             record: scope.record.clone(),
-            precedes_change,
+            purpose,
             setup,
             recipients: &self.encoding.recipients,
             arrival: None,
         };
-        if self.root.is_local() && self.encoding.is_plain() {
-            let hidden = take::take_hidden(&request, follower, circumstances).await?;
+        let destination = self.destination();
+        if destination.is_local() && self.encoding.is_plain() {
+            let dir = destination.path();
+            let hidden = take::take_hidden(&Request { dir: &dir, ..request }, follower, circumstances).await?;
             return Ok(PendingBackup { hidden, scratch: None, upload: None });
         }
         // The manifest is not encrypted, so it must reveal nothing about single keys.
@@ -140,7 +186,7 @@ impl Repository {
         let mut upload = None;
         // Beside v2 keys, the snapshot may have to be taken again.
         if !is_tentative && request.v2.is_none() {
-            let (started, arrival) = Upload::start(self.root.clone(), request.id.to_owned(), self.encoding.clone());
+            let (started, arrival) = Upload::start(destination.clone(), request.id.to_owned(), self.encoding.clone());
             upload = Some(started);
             circumstances.arrival = Some(arrival);
         }
@@ -197,19 +243,19 @@ impl Repository {
         key: Option<&SigningKey>,
         progress: &(dyn Fn(Bytes) + Send + Sync),
     ) -> Result<Manifest, BackupError> {
-        let root = self.root.clone();
+        let destination = self.destination().clone();
         let key = key.cloned();
         let StoredBackup { path, manifest } = local.clone();
         in_background(progress, move |job| {
             let from = &LocalFolder(path);
             let copy = BackupCopy { from, manifest: &manifest, encoding: &encoding, key: key.as_ref(), job };
-            root.add_backup(&manifest.id, &|to| copy.write(to, None))
+            destination.add_backup(&manifest.id, &|to| copy.write(to, None))
         })
         .await
     }
 
     fn stored(&self, manifest: Manifest) -> StoredBackup {
-        StoredBackup { path: self.root.path().join(&manifest.id), manifest }
+        StoredBackup { path: self.destination().path().join(&manifest.id), manifest }
     }
 
     /// Reads a backup and verifies it against its manifest. Without identities, that covers only the ciphertext of an
@@ -324,21 +370,25 @@ impl Repository {
 
     /// Returns who is restoring each of these backups that has an unfinished restore, by ID.
     pub fn unfinished_restores(&self, backups: &[StoredBackup]) -> Result<BTreeMap<String, String>, BackupError> {
-        self.root.unfinished_restores(backups)
+        let mut restores = self.root.unfinished_restores(backups)?;
+        if let Some(withheld) = &self.withheld {
+            restores.extend(withheld.folder.unfinished_restores(backups)?);
+        }
+        Ok(restores)
     }
 
     /// Returns the local directories that killed backups left.
     pub fn orphans(&self) -> Vec<PathBuf> {
-        self.root.orphans()
+        self.withheld.as_ref().map_or(&self.root, |withheld| &withheld.folder).orphans()
     }
 
     fn is_plain_and_local(&self, backup: &StoredBackup) -> bool {
-        self.root.is_local() && backup.manifest.is_plain()
+        self.is_local(backup) && backup.manifest.is_plain()
     }
 
     pub(super) fn folder(&self, backup: &StoredBackup) -> Arc<dyn Folder> {
         // A directory that the user has named may be anywhere.
-        if self.root.is_local() {
+        if self.is_local(backup) {
             Arc::new(LocalFolder(backup.path.clone()))
         } else {
             self.root.child(&backup.manifest.id)

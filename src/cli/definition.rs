@@ -66,7 +66,7 @@ fn with_help(command: clap::Command, path: &str, globals: &[clap::Arg]) -> clap:
         let path = format!("{path} {name}").trim_start().to_owned();
         command = command.mut_subcommand(name, |inner| with_help(inner, &path, globals));
     }
-    super::unlisted_options::hide(command, path, globals)
+    super::unlisted_options::hide(super::path_options::refuse_urls(command), path, globals)
 }
 
 /// Formats examples for the help: each command line, with its description below.
@@ -115,6 +115,18 @@ mod tests {
     #[test]
     fn the_definition_is_valid() {
         definition().debug_assert();
+    }
+
+    #[test]
+    fn an_option_for_a_path_takes_no_url() {
+        for line in [
+            "quorate backup export -out=s3:/bucket/etcd.db latest",
+            "quorate plan -out=s3://bucket/plan",
+            "quorate state migrate -source=az:/container",
+        ] {
+            assert!(error(line).contains("looks like a URL"), "{line}");
+        }
+        assert!(parsed("quorate plan -out=./s3:/plan").is_ok());
     }
 
     #[test]

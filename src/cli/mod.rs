@@ -25,6 +25,7 @@ mod import_source;
 mod inventory;
 mod keys;
 mod logging;
+mod path_options;
 mod records;
 mod screen;
 mod service;

@@ -12,7 +12,7 @@ use crate::units::{Age, Revision, Timestamp};
 #[derive(Debug, Args)]
 #[group(id = "source", required = true, multiple = false)]
 pub(super) struct SourceOptions {
-    /// A backup ID, a backup directory or URL, a file from `etcdctl snapshot save`, or a member/snap/db.
+    /// A backup ID, `latest`, a backup directory or URL, a file from `etcdctl snapshot save`, or a member/snap/db.
     #[arg(value_name = "BACKUP")]
     backup: Option<String>,
     /// This revision, from the change log. Chosen keys are read from the cluster's own history, if it still has it.

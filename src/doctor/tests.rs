@@ -55,7 +55,11 @@ impl Case {
             after: &self.after.inventory,
             window: Duration::from_secs(10),
             clocks: &MEMBERS.into_iter().zip(self.clocks_ms).map(clock).collect(),
-            newest_backup: Ok(Some(NewestBackup { id: "b".to_owned(), taken_at: time(self.backup_at) })),
+            newest_backup: Ok(Some(NewestBackup {
+                id: "b".to_owned(),
+                taken_at: time(self.backup_at),
+                interval: None,
+            })),
             now: NOW,
         };
         let status = status_at(input.cluster, input.after, &KNOWLEDGE, NOW);

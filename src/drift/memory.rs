@@ -3,25 +3,46 @@
 use std::time::Duration;
 
 use crate::drift::judge::Judge;
-use crate::drift::{Check, Input, LastRun, LogDamage, RunOutcome};
+use crate::drift::{Check, Input, LastRun, LogDamage, NewestBackup, RunOutcome};
 use crate::facts::survey::Survey;
 use crate::health::{Judged, NotMade, one};
 use crate::plan::commands::unattended::Owed;
 use crate::plan::model::Refusal;
 use crate::plan::options_differ;
+use crate::plan::preconditions::checks::plain_data;
 use crate::plan::preconditions::data_swap::{self, Notes};
 use crate::units::{Age, Problem, Span, Timestamp, fix, quorate};
+
+/// Fewer may be missed while another run has the lock.
+const MISSED_INTERVALS: u32 = 3;
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
     judge.record(Check::ReplacementUnderWay, None, replacement(input));
     judge.record(Check::RunFinished, None, last_run(input, survey));
     if let Some(max_age) = input.policy.backup {
         judge.record(Check::BackupRecent, None, newest_backup(input, max_age));
+    } else if let Ok(Some(newest)) = &input.memory.newest_backup
+        && let Some(interval) = newest.interval
+    {
+        judge.record(Check::BackupRecent, None, schedule_kept(input, newest, interval));
     }
     if let Some(until) = &input.memory.log_until {
         judge.record(Check::LogCurrent, None, log_current(input, until));
         judge.record(Check::LogIntact, None, log_intact(input));
     }
+}
+
+/// The finding rests on the spec alone, because the backups that were withheld may be on another controller.
+pub fn check_encryption_chosen(input: &Input<'_>, judge: &mut Judge) {
+    let policy = &input.cluster.backup;
+    if policy.store().is_none() {
+        return;
+    }
+    let problem = plain_data::missing_choice(policy).map(|problem| Problem {
+        observed: format!("{}. New ones stay on the machine that takes them", problem.observed),
+        ..problem
+    });
+    judge.record(Check::EncryptionChosen, None, one(problem));
 }
 
 pub fn nothing_owed(owed: &Result<Vec<Owed>, String>) -> Judged {
@@ -166,8 +187,17 @@ fn newest_backup(input: &Input<'_>, max_age: Age) -> Judged {
         Ok(None) => return one(Some(Problem::new(declared, "no backup of this cluster"))),
         Err(why) => return one(Some(Problem::new(declared, why).with_hints(&input.memory.backup_hints))),
     };
+    not_older_than(input, backup, max_age.duration(), declared)
+}
+
+fn schedule_kept(input: &Input<'_>, newest: &NewestBackup, interval: Span) -> Judged {
+    let declared = format!("a backup every {}, as so far", format_duration(interval.duration()));
+    not_older_than(input, newest, interval.duration().saturating_mul(MISSED_INTERVALS), declared)
+}
+
+fn not_older_than(input: &Input<'_>, backup: &NewestBackup, max_age: Duration, declared: String) -> Judged {
     let age = input.now.since(backup.taken_at);
-    one((age > max_age.duration()).then(|| {
+    one((age > max_age).then(|| {
         Problem::new(
             declared,
             format!("the latest backup, {}, was taken at {}, {} ago", backup.id, backup.taken_at, format_duration(age)),

@@ -20,6 +20,7 @@ pub(crate) mod muting;
 mod restart;
 mod restorable;
 mod runtimes;
+pub(crate) mod schedule;
 pub mod status;
 pub(crate) mod sweep;
 #[cfg(test)]
@@ -51,7 +52,7 @@ use crate::plan::commands::rebuild::outlook::RestoreOutlook;
 use crate::plan::commands::unattended::Owed;
 use crate::plan::model::ReleasePin;
 use crate::spec::model::{Cluster, DriftPolicy, ExposurePolicy, ToolPolicy};
-use crate::units::{ClusterName, MemberName, Timestamp, Version};
+use crate::units::{ClusterName, MemberName, Span, Timestamp, Version};
 
 /// The input of drift detection.
 #[derive(Clone, Copy)]
@@ -96,6 +97,8 @@ pub struct NewestBackup {
     pub id: String,
     /// When the cluster was observed, in RFC 3339 format (UTC).
     pub taken_at: Timestamp,
+    /// Set if the cluster is backed up on a schedule.
+    pub interval: Option<Span>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -305,6 +308,8 @@ pub(crate) fn find(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
     }
     let mut advice =
         extras.restore.as_ref().map(|outlook| restorable::check(input, outlook, &mut judge)).unwrap_or_default();
+    // This comes after the restore's check, which a critical finding would suppress.
+    memory::check_encryption_chosen(input, &mut judge);
     let outdated = crate::health::exposure::outdated_facts(&survey, input.knowledge, input.now);
     advice.extend(fixes::as_advice(input, Check::ReleaseExposure, Vec::from_iter(outdated)));
     let (checks, found) = judge.finish();

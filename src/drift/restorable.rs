@@ -2,34 +2,63 @@
 
 use super::judge::Judge;
 use super::{Check, Finding, Input, fixes};
-use crate::health::NotMade;
+use crate::facts::survey::Survey;
+use crate::health::{Judged, NotMade};
 use crate::plan::commands::rebuild::outlook::RestoreOutlook;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::BackupPolicy;
+use crate::units::{Problem, fix, quorate};
 
-/// Records the check if the spec asks for backups to be checked. Returns the problems that are only advice.
+/// The subjects of the problems about the keys of Kubernetes, and the token of k3s or RKE2.
+const KEYS_OF_CLIENTS: [&str; 2] = ["kubernetes", "token"];
+
+/// Records the check, and returns the problems that are only advice.
 pub(super) fn check(
     input: &Input<'_>,
     outlook: &Result<RestoreOutlook, NotMade>,
     judge: &mut Judge<'_>,
 ) -> Vec<Finding> {
-    let is_checked = input.policy.backup.is_some();
     let mut advice = Vec::new();
     let judged = match outlook {
         // The refusals would only repeat those findings.
         _ if judge.has_critical_finding() => Err(NotMade::not_applicable("the cluster has to be repaired first")),
         Err(why) => Err(why.clone()),
-        Ok(RestoreOutlook { in_place, on_empty_hosts, .. }) if input.cluster.backup.include_keys => {
-            Ok([in_place.clone(), on_empty_hosts.clone()].concat())
-        }
-        Ok(RestoreOutlook { in_place, on_empty_hosts, .. }) => {
-            advice.clone_from(on_empty_hosts);
-            Ok(in_place.clone())
+        Ok(outlook) => {
+            let (findings, others) = split_gaps(&input.cluster.backup, &outlook.on_empty_hosts);
+            advice = others;
+            obstacles_in_place(input, &outlook.in_place).map(|obstacles| [obstacles, findings].concat())
         }
     };
     advice.extend(outlook.iter().flat_map(|outlook| outlook.kept_elsewhere.clone()));
-    if is_checked {
-        judge.record(Check::RestorePossible, None, judged);
-    } else {
-        advice.extend(judged.unwrap_or_default());
-    }
+    judge.record(Check::RestorePossible, None, judged);
     fixes::as_advice(input, Check::RestorePossible, advice)
+}
+
+/// For a backup of an unsuitable version, a restore advises declaring another one. A running cluster needs a new backup instead.
+fn obstacles_in_place(input: &Input<'_>, obstacles: &[Problem]) -> Judged {
+    let mut obstacles = obstacles.to_vec();
+    let version_rule = PlanRule::RestoreKnown.definition().rule.name;
+    if let Some(obstacle) = obstacles.iter_mut().find(|obstacle| obstacle.subject == version_rule) {
+        let declared = input.cluster.version.minor();
+        if Survey::from_inventory(input.inventory).serving().any(|(_, etcd)| etcd.server_version.minor() != declared) {
+            return Err(NotMade::not_applicable("the members do not run the declared version yet"));
+        }
+        obstacle.fixes = vec![fix!("run ", quorate!("backup"))];
+    }
+    Ok(obstacles)
+}
+
+/// Divides what only empty hosts need into findings and advice.
+fn split_gaps(policy: &BackupPolicy, gaps: &[Problem]) -> (Vec<Problem>, Vec<Problem>) {
+    if policy.include_keys {
+        return (gaps.to_vec(), Vec::new());
+    }
+    // Keys are never included unasked, because that widens what the age key unlocks.
+    let must_choose = !policy.encrypt_to.is_empty() && !policy.declines_keys;
+    let (mut findings, advice): (Vec<_>, Vec<_>) =
+        gaps.iter().cloned().partition(|gap| must_choose && KEYS_OF_CLIENTS.contains(&gap.subject.as_str()));
+    for finding in &mut findings {
+        finding.extend_fix(". If you keep them in another way, set include_keys = false");
+    }
+    (findings, advice)
 }

@@ -1,5 +1,6 @@
 //! Tests the findings for each situation that a cluster can be in.
 
+mod backups;
 mod exposure;
 mod foreign_members;
 mod restart;
@@ -49,7 +50,7 @@ impl DriftScenario {
     fn backup(mut self, taken_at: &str) -> Self {
         let id = "20251231T000000Z-b".to_owned();
         let taken_at = time(taken_at);
-        self.memory.newest_backup = Ok(Some(NewestBackup { id, taken_at }));
+        self.memory.newest_backup = Ok(Some(NewestBackup { id, taken_at, interval: None }));
         self
     }
 

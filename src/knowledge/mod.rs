@@ -248,6 +248,11 @@ impl Knowledge {
         self.backups.iter().filter(|rule| rule.versions.contains(version))
     }
 
+    /// Returns whether this version has a v2 store, and the tool that backs it up.
+    pub fn backs_up_v2(&self, version: &Version) -> bool {
+        self.backup_rules(version).any(|rule| rule.saves == KeySpace::V2)
+    }
+
     /// Returns how to restore a backup of one version to another, or `None` if that is not allowed.
     pub fn restore_rule(&self, saves: KeySpace, taken_on: &Version, into: &Version) -> Option<&RestoreRule> {
         self.restores.iter().find(|rule| rule.saves == saves && rule.of.contains(taken_on) && rule.into.contains(into))

@@ -24,9 +24,11 @@ main() {
         [ "$((0x${begins%.wal}))" -gt "$since" ] || set --
         set -- "$@" "$file"
     done
+    # Between a request's method and its path are the path's tag and length. The tag tells it from text in a v3 value.
+    gap="$(printf '\032').{1,2}"
     # Most logs have no v2 request about keys or users, and are then read only once.
-    any_matches '(PUT|POST|DELETE).{2,3}/[12]/' "$@" || set --
-    print_matches '(PUT|POST).{2,3}/1/([^"/]+/)*_[^"/]+' "$@" | tr '\n\0' '?\n' | awk -v nonce="$nonce" '
+    any_matches "(PUT|POST|DELETE)$gap/[12]/" "$@" || set --
+    print_matches "(PUT|POST)$gap"'/1/([^"/]+/)*_[^"/]+' "$@" | tr '\n\0' '?\n' | awk -v nonce="$nonce" '
         { path = substr($0, index($0, "/1/") + 2) }
         !seen[path]++ { printf "\n%s hidden %s\n", nonce, path; if (++count == 64) exit }'
     if [ "$only" = hidden ]; then
@@ -35,35 +37,40 @@ main() {
     fi
     kinds='/(1|2/users|2/roles)/'
     # Keys with a TTL may have expired. A cluster that has such keys keeps writing SYNC entries to the WAL.
-    methods='PUT|POST|DELETE'
-    ! any_matches 'SYNC.$' "$@" || methods=DELETE
+    # What the WAL has written is then not counted, and only reported as uncertain.
+    may_expire=0
+    ! any_matches 'SYNC.$' "$@" || may_expire=1
     {
         [ -z "$newest" ] ||
             from_file "$newest" grep -aoE "\"Path\":\"${kinds}[^\"]+\",\"CreatedIndex\":[0-9]+,\"ModifiedIndex\":[0-9]+,\"ExpireTime\":\"0001-" 2>/dev/null
         # The method and path are followed by the length of the next field and a quotation mark, which is its tag.
-        print_matches "($methods).{2,3}${kinds}[^\"]+" "$@" | tr '\n\0' '?\n'
-    } | awk '
+        print_matches "(PUT|POST|DELETE)$gap${kinds}[^\"]+" "$@" | tr '\n\0' '?\n'
+    } | awk -v may_expire="$may_expire" '
+        # Deleting a directory deletes everything under it.
+        function is_deleted(path, written) {
+            while (path != "" && !(path in gone && gone[path] > written)) sub(/\/[^\/]*$/, "", path)
+            return path != ""
+        }
         {
             at = match($0, /\/(1|2\/users|2\/roles)\//)
             path = substr($0, at)
             sub(/".*/, "", path)
-            if (/^DELETE/) gone[path] = NR; else there[path] = NR
+            if (/^DELETE/) gone[path] = NR
+            else if (may_expire && /^(PUT|POST)/) uncertain[path] = NR
+            else there[path] = NR
         }
         END {
-            # Deleting a directory deletes everything under it.
-            for (path in there) {
-                above = path
-                while (above != "" && !(above in gone && gone[above] > there[path])) sub(/\/[^\/]*$/, "", above)
-                if (above == "") left[path] = 1
-            }
+            for (path in uncertain) if (!is_deleted(path, uncertain[path])) { print "?"; break }
+            for (path in there) if (!is_deleted(path, there[path])) left[path] = 1
             for (path in left) {
                 above = path
                 while (sub(/\/[^\/]*$/, "", above) && above != "") parent[above] = 1
             }
             for (path in left) if (!(path in parent)) print path
         }' | sort | awk -v nonce="$nonce" '
-        NR <= 3 { printf "\n%s path %s\n", nonce, $0 }
-        END { printf "\n%s left %d\n", nonce, NR }'
+        $0 == "?" { printf "\n%s uncertain yes\n", nonce; next }
+        ++keys <= 3 { printf "\n%s path %s\n", nonce, $0 }
+        END { printf "\n%s left %d\n", nonce, keys }'
 }
 
 any_matches() { # PATTERN FILE...

@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::erased::join_all;
-use crate::facts::inventory::{DataDirFacts, Observed, V2Left};
+use crate::facts::inventory::{DataDirFacts, EtcdFacts, Observed, V2Left};
 use crate::host::{Host, Privilege, Script};
+use crate::knowledge::Knowledge;
 use crate::observe::facts::hidden_paths;
 use crate::observe::observation::Observation;
 use crate::units::MemberName;
@@ -31,16 +32,23 @@ pub async fn look_up(
     hosts: &BTreeMap<MemberName, Result<Host, String>>,
     (nonce, deadline): (&str, Duration),
 ) {
-    search(observation, hosts, Search::All, (nonce, deadline)).await;
+    search(observation, hosts, &|_| Some(Search::All), (nonce, deadline)).await;
 }
 
-/// Counts hidden keys on members whose v2 API lists no key. The count decides whether a backup includes the v2 store.
-pub(crate) async fn look_up_hidden(
+/// Finds the keys that decide whether a backup includes the v2 store: hidden ones on a member whose v2 API lists no key, and
+/// all on one whose API is off.
+pub(crate) async fn look_up_unlisted(
     observation: &mut Observation,
     hosts: &BTreeMap<MemberName, Result<Host, String>>,
+    knowledge: &Knowledge,
     (nonce, deadline): (&str, Duration),
 ) {
-    search(observation, hosts, Search::HiddenKeys, (nonce, deadline)).await;
+    let choose = |etcd: &EtcdFacts| match etcd.v2_keys {
+        Some(0) => Some(Search::HiddenKeys),
+        None if knowledge.backs_up_v2(&etcd.server_version) => Some(Search::All),
+        Some(_) | None => None,
+    };
+    search(observation, hosts, &choose, (nonce, deadline)).await;
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -52,7 +60,7 @@ enum Search {
 async fn search(
     observation: &mut Observation,
     hosts: &BTreeMap<MemberName, Result<Host, String>>,
-    search: Search,
+    choose: &dyn Fn(&EtcdFacts) -> Option<Search>,
     (nonce, deadline): (&str, Duration),
 ) {
     let clients = &observation.clients;
@@ -60,9 +68,7 @@ async fn search(
         let host = hosts.get(&view.name)?.as_ref().ok()?;
         let client = clients.get(&view.name)?;
         let (Observed::Known(facts), Observed::Known(etcd)) = (&mut view.host, &mut view.etcd) else { return None };
-        if search == Search::HiddenKeys && etcd.v2_keys != Some(0) {
-            return None;
-        }
+        let search = choose(etcd)?;
         let data_dir = &mut facts.member.as_mut()?.data_dir;
         let result = scan_host(host, data_dir, search, (nonce, deadline)).await?;
         let mut new_paths = hidden_paths(&result.hidden);
@@ -96,12 +102,17 @@ async fn scan_host(
 fn read(text: &str, nonce: &str) -> Option<ScanResult> {
     let mut first = Vec::new();
     let mut hidden = Vec::new();
+    let mut may_have_more = false;
     for line in text.lines().filter_map(|line| line.strip_prefix(nonce)?.strip_prefix(' ')) {
         match line.split_once(' ')? {
             ("hidden", path) => hidden.push(path.to_owned()),
             ("path", path) => first.push(describe_path(path)),
+            ("uncertain", _) => may_have_more = true,
             ("left", keys) => {
-                return keys.parse().ok().map(|keys| ScanResult { left: V2Left { keys, first }, hidden });
+                return keys
+                    .parse()
+                    .ok()
+                    .map(|keys| ScanResult { left: V2Left { keys, first, may_have_more }, hidden });
             }
             _ => return None,
         }
@@ -171,11 +182,13 @@ mod tests {
         assert!(!available.is_empty());
         let check = |keys: u64, first: &[&str]| {
             for shell in &available {
-                let found = run_script(dir.path(), shell).map(|result| result.left);
+                let found = run_script(dir.path(), shell).map(|result| (result.left.keys, result.left.first));
                 let first = first.iter().map(|&name| name.to_owned()).collect();
-                assert_eq!(found, Some(V2Left { keys, first }), "{shell:?}");
+                assert_eq!(found, Some((keys, first)), "{shell:?}");
             }
         };
+        check(0, &[]);
+        std::fs::write(wal.join("0000000000000000-0000000000000000.wal"), "a v3 value: \"PUT\":\"/1/users\"").unwrap();
         check(0, &[]);
         // The path has ten characters, so its length byte is a newline.
         file(
@@ -205,9 +218,12 @@ mod tests {
         );
         check(1, &["user \"root\""]);
 
+        assert!(available.iter().all(|shell| !run_script(dir.path(), shell).unwrap().left.may_have_more));
+
         // This key may have a TTL, so it is not counted.
         file("0000000000000003-0000000000000020.wal", &[("PUT", "/1/_né w/a"), ("QGET", "/1/_read"), ("SYNC", "")]);
         check(1, &["user \"root\""]);
+        assert!(available.iter().all(|shell| run_script(dir.path(), shell).unwrap().left.may_have_more));
         // Its path is still reported, so that a member that serves the API can be queried.
         assert!(available.iter().all(|shell| run_script(dir.path(), shell).unwrap().hidden == ["/_né w"]));
     }

@@ -23,6 +23,7 @@ pub use commands::clean::{Cleaning, Place};
 pub(crate) use commands::export::Exported;
 pub(crate) use commands::import::{Imported, import_any};
 pub(crate) use commands::import_stateful_set::{NamedSet, import_stateful_set};
+pub(crate) use commands::latest::LATEST;
 pub(crate) use commands::migrate::Migrated;
 pub(crate) use commands::reboot::RebootScope;
 pub(crate) use commands::restore::RestoreRequest;

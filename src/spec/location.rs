@@ -74,7 +74,7 @@ impl BackupPolicy {
 
     /// Returns this policy with the directory or the store of `other`.
     pub(crate) fn in_place_of(self, other: Self) -> Self {
-        Self { dir: other.dir, s3: other.s3, ..self }
+        Self { dir: other.dir, s3: other.s3, withheld_dir: other.withheld_dir, ..self }
     }
 }
 

@@ -9,7 +9,7 @@ mod rollout;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-pub use backup::{BackupPolicy, Retention, RollbackPoints, Verify};
+pub use backup::{BackupPolicy, Retention, RollbackPoints, Verify, WithheldDir};
 pub use certificates::{Certificates, DeclaredCa, Pem, TlsMode};
 pub use connection::{Become, Connection, Ssh};
 pub(crate) use drift::{DriftPolicy, ExposurePolicy, NoticeUrl};

@@ -30,6 +30,7 @@ pub use holder::Holder;
 pub use journal_file::JournalFile;
 pub use lock::{LockSeen, StateLock};
 pub(crate) use maintenance::MaintenanceRecord;
+pub(crate) use runs::second_backup_id;
 pub use runs::{RunHead, StoredRun, ids_in};
 
 use self::local::LocalStore;

@@ -87,11 +87,24 @@ pub(super) const PLAN: &str = "plan.json";
 pub(super) const JOURNAL: &str = "journal.jsonl";
 const LOGS: &str = "logs.json";
 const BACKUP: &str = "backup.json";
+const SECOND_BACKUP: &str = "backup-after.json";
 pub(super) const COMMAND: &str = "command.json";
 pub(super) const REPORT: &str = "report.html";
 
+const SECOND_BACKUP_SUFFIX: &str = "-after";
+
 /// The maximum size of the stored member logs. A run stores a few dozen lines per member.
 const MAX_LOG_BYTES: u64 = 4 * 1024 * 1024;
+
+/// Returns the ID of the backup that a run takes after its change. Its first one has the ID of the run.
+pub(crate) fn second_backup_id(run: &str) -> String {
+    format!("{run}{SECOND_BACKUP_SUFFIX}")
+}
+
+/// Returns the run that has taken a backup, and the name of the manifest among its files.
+fn manifest_file(backup: &str) -> (&str, &'static str) {
+    backup.strip_suffix(SECOND_BACKUP_SUFFIX).map_or((backup, BACKUP), |run| (run, SECOND_BACKUP))
+}
 
 impl State {
     /// Returns the IDs of all runs, oldest first.
@@ -171,13 +184,15 @@ impl State {
         self.read_run_file(id, COMMAND)
     }
 
-    /// Saves the manifest of the backup that a run has taken, which has the digests of its files.
-    pub(crate) fn keep_backup_manifest(&self, id: &str, manifest: &[u8]) -> Result<(), StateError> {
-        self.write_run_file(id, BACKUP, manifest)
+    /// Saves the manifest of a backup that a run has taken, which has the digests of its files.
+    pub(crate) fn keep_backup_manifest(&self, backup: &str, manifest: &[u8]) -> Result<(), StateError> {
+        let (run, name) = manifest_file(backup);
+        self.write_run_file(run, name, manifest)
     }
 
-    pub(crate) fn backup_manifest(&self, id: &str) -> Option<Vec<u8>> {
-        self.read_run_file(id, BACKUP)
+    pub(crate) fn backup_manifest(&self, backup: &str) -> Option<Vec<u8>> {
+        let (run, name) = manifest_file(backup);
+        self.read_run_file(run, name)
     }
 
     fn read_run_file(&self, id: &str, name: &str) -> Option<Vec<u8>> {

@@ -43,7 +43,7 @@ pub(crate) use ids::{ClusterId, Hasher, MemberId, RaftIndex, RaftTerm, Revision,
 pub(crate) use interface::interface;
 pub use list::listed;
 pub(crate) use names::{ClusterName, MemberName, NameError, is_account_name, option_variable};
-pub(crate) use paths::{absolute, has_extension, is_below};
+pub(crate) use paths::{absolute, has_extension, is_below, looks_like_url};
 pub(crate) use permission::{Access, KeyRange, Permission};
 pub(crate) use problem::Problem;
 pub use rule::RuleKind;

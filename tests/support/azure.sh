@@ -46,4 +46,5 @@ blob_keys() { blob "$1?restype=container&comp=list" | { grep -oP '(?<=<Name>)[^<
 use_azure_state() {
   printf '%s\n' 'quorate {' 'state "azurerm" {' 'storage_account_name = "testing"' 'container_name = "quorate"' 'key = "team"' \
     "$@" '}' '}' >"$SPEC/state.hcl"
+  allow_plain_backups
 }

@@ -19,7 +19,10 @@ cluster "$name" {
   ${CONNECTION:-connection \"local\" {\}}
   runtime "process" { dir = "$SPEC/$name" }
   release { url = "file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" }
-  backup { verify = "hash" }
+  backup {
+    verify  = "hash"
+    encrypt = false
+  }
   rollout {
     soak           = "0s"
     ready_timeout  = "1m"

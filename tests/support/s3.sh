@@ -86,13 +86,24 @@ assert_faults() { assert_output "$*" "injected faults" requests '[.[].fault | va
 use_s3_state() {
   printf '%s\n' 'quorate {' 'state "s3" {' "bucket = \"${S3_BUCKET:-quorate}\"" 'prefix = "team"' \
     "endpoint = \"$S3_ENDPOINT\"" "$@" '}' '}' >"$SPEC/state.hcl"
+  allow_plain_backups
 }
 
-# set_backup [LINE...]: replaces the further attributes of a process spec's backup block.
+# Sets `encrypt = false` in each backup block of $SPEC, unless its file already has a choice.
+allow_plain_backups() {
+  local file
+  for file in "$SPEC"/*.hcl; do
+    grep -qE '^ *encrypt(_to)? +=' "$file" || sed -i '/^  backup {$/a encrypt = false # further' "$file"
+  done
+}
+
+# set_backup [LINE...]: replaces the further attributes of a process spec's backup block. A bucket gets plain backups,
+# unless a line says otherwise.
 set_backup() {
   sed -i '/# further$/d' "$SPEC/cluster.hcl"
   local line
   for line in "$@"; do sed -i "/^  backup {/a $line # further" "$SPEC/cluster.hcl"; done
+  if [[ -e $SPEC/state.hcl || $* == *://* ]]; then allow_plain_backups; fi
 }
 
 # fresh_checkout NAME: copies a process spec without its state directory to $WORK/NAME, as a CI job would get it.

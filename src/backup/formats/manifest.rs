@@ -16,7 +16,7 @@ use crate::etcd::{KeyDigest, snapshot};
 use crate::facts::identity::IdentityRecord;
 use crate::spec::model::Verify;
 use crate::units::{
-    Bytes, ClusterId, ClusterName, Hasher, MemberId, MemberName, RaftIndex, Revision, Sha256, Timestamp, Version,
+    Bytes, ClusterId, ClusterName, Hasher, MemberId, MemberName, RaftIndex, Revision, Sha256, Span, Timestamp, Version,
 };
 
 pub(in crate::backup) const FILE: &str = "manifest.json";
@@ -36,7 +36,7 @@ const MAX_CHECKSUM_FILE_SIZE: u64 = 200;
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Manifest {
     pub format: u32,
-    /// The ID of the run that took the backup, which is also the name of its directory.
+    /// The name of its directory. It is the ID of the run that took it, with `-after` for the run's second backup.
     pub id: String,
     /// The cluster's name in the spec.
     pub cluster: ClusterName,
@@ -54,9 +54,18 @@ pub struct Manifest {
     /// The target version, if the run that took the backup then continued to change the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<Version>,
-    /// A run took it before its first change, as opposed to `backup`. Earlier releases recorded only `before`.
+    /// A run took it along with a change, as opposed to `backup`. Earlier releases recorded only `before`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub precedes_change: bool,
+    /// A restore took it, of the data that it then replaced.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub precedes_restore: bool,
+    /// The interval of the service that took it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub interval: Option<Span>,
+    /// The number of v3 keys. Earlier releases did not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_count: Option<u64>,
     /// When the backup was taken, as RFC 3339 in UTC.
     pub taken_at: Timestamp,
     pub duration_ms: u64,
@@ -214,6 +223,16 @@ impl Manifest {
     /// Whether a person or a schedule has asked for this backup, and not for a change that begins with one.
     pub(crate) fn is_scheduled(&self) -> bool {
         !self.precedes_change && self.before.is_none()
+    }
+
+    /// Returns the number of v3 keys and of those v2 keys that can be listed, if any was recorded.
+    pub(in crate::backup) fn all_keys(&self) -> Option<u64> {
+        let v3 = self.key_count.or_else(|| Some(self.v3.as_ref()?.keys.as_ref()?.keys));
+        let v2 = self.v2.as_ref().and_then(|v2| v2.keys.as_ref()).map(|digest| digest.keys);
+        match self.v3 {
+            Some(_) => Some(v3?.saturating_add(v2.unwrap_or(0))),
+            None => v2,
+        }
     }
 
     pub(in crate::backup) fn set_compression(&mut self, compression: Option<Compression>) {
@@ -512,14 +531,14 @@ impl BackupError {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use std::collections::BTreeMap;
 
     use super::super::surplus::decide_pruning;
     use super::*;
     use crate::units::Hinted;
 
-    fn manifest(id: &str, cluster: &str, taken_at: &str) -> Manifest {
+    pub fn manifest(id: &str, cluster: &str, taken_at: &str) -> Manifest {
         Manifest {
             format: FORMAT,
             id: id.to_owned(),
@@ -532,6 +551,9 @@ mod tests {
             tools_version: Version::new(3, 2, 32),
             before: None,
             precedes_change: false,
+            precedes_restore: false,
+            interval: None,
+            key_count: None,
             taken_at: taken_at.parse().unwrap(),
             duration_ms: 1200,
             verify: Verify::Restore,

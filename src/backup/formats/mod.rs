@@ -18,4 +18,5 @@ pub(super) mod setup_files;
 pub(super) mod signing;
 pub(super) mod surplus;
 pub(super) mod trust;
+pub(crate) mod undo_points;
 pub(super) mod unfinished;

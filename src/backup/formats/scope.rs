@@ -60,6 +60,8 @@ impl Manifest {
             cluster_id: self.cluster_id,
             revision: self.v3.as_ref().map(|v3| v3.revision),
             record: self.identity.clone(),
+            is_scheduled: self.is_scheduled(),
+            interval: self.interval,
             is_moment: false,
         }
     }

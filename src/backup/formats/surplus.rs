@@ -45,6 +45,14 @@ pub fn decide_pruning(
     let mut newer: BTreeMap<ClusterId, Newer> = BTreeMap::new();
     let mut pruning = Pruning::default();
     for backup in backups.into_iter().rev() {
+        // It may have just the data that the user wanted to be rid of, so it takes the place of no other.
+        if backup.manifest.precedes_restore {
+            match needed.get(&backup.manifest.id) {
+                Some(why) => pruning.keep.push((backup, why.clone())),
+                None => pruning.remove.push(backup),
+            }
+            continue;
+        }
         let newer = newer.entry(backup.manifest.cluster_id).or_default();
         let is_newest_restored =
             backup.manifest.verify == Verify::Restore && !std::mem::replace(&mut newer.restored, true);

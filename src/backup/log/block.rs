@@ -147,6 +147,11 @@ impl<'a> Block<'a> {
         self.body.len() as u64
     }
 
+    /// Whether anyone can read keys and values from it.
+    pub fn is_plain(&self) -> bool {
+        !self.header.is_encrypted && !self.body.is_empty()
+    }
+
     pub fn extent(&self) -> Extent {
         let Header { after, last, until, .. } = self.header;
         Extent { after: Revision(after), last: Revision(last), until: Timestamp::from_unix_millis(until) }
@@ -157,7 +162,7 @@ impl<'a> Block<'a> {
         let found = Provenance {
             is_signed: trust.expects_signatures() && self.is_signed(trust),
             in_state: InState::Unknown,
-            is_encrypted: self.header.is_encrypted || self.body.is_empty(),
+            is_encrypted: !self.is_plain(),
             // The listing has left such segments out.
             is_dated_in_future: false,
         };

@@ -18,15 +18,16 @@ use crate::backup::formats::trust::{Trust, is_in_future};
 use crate::backup::log_error::LogError;
 use crate::backup::repository::Repository;
 use crate::backup::stores::folder::interface::Folder;
-use crate::backup::stores::folder::{self, LocalFolder};
+use crate::backup::stores::folder::{self, Withheld};
 use crate::spec::model::{Cluster, Retention};
 
 /// Names the recorder that started last. The cluster's identity follows it. The stored format fixes this key.
-const RECORDER: &str = "follower";
+pub(super) const RECORDER: &str = "follower";
 
 #[derive(Debug, Clone)]
 pub(crate) struct ChangeLog {
     pub(super) folder: Arc<dyn Folder>,
+    pub(super) withheld: Option<Withheld>,
     pub(super) retention: Retention,
     /// Clusters with one name share a folder, in which each sees only its own timelines.
     pub(super) scope: BackupScope,
@@ -46,14 +47,27 @@ impl ChangeLog {
     }
 
     pub(in crate::backup) fn at(Owner { scope, policy }: Owner<'_>) -> Self {
+        let key = format!("{LOG_FOLDER}/{}", scope.cluster);
         Self {
-            folder: folder::of(policy).child(&format!("{LOG_FOLDER}/{}", scope.cluster)),
+            folder: folder::of(policy).child(&key),
+            withheld: Withheld::of(policy).map(|withheld| withheld.child(&key)),
             retention: policy.retention,
             scope: scope.clone(),
             inherited: Inherited::All,
             backups: Repository::of(policy),
             trust: Trust::default(),
         }
+    }
+
+    /// Returns the log as a recorder continues it. One that writes to the bucket must not see what was withheld earlier: it would
+    /// leave a hole there, and merge plain segments into it.
+    pub fn for_recording(self) -> Self {
+        Self { withheld: self.withheld.filter(|withheld| withheld.takes_new_data), ..self }
+    }
+
+    /// Returns the part of the log that is in this folder.
+    pub(super) fn only_in(&self, folder: &Arc<dyn Folder>) -> Self {
+        Self { folder: folder.clone(), withheld: None, ..self.clone() }
     }
 
     /// Returns what is stored. [`Self::restorable`] decides what of it can be used.
@@ -97,41 +111,12 @@ impl ChangeLog {
         }
     }
 
-    /// Copies what is missing of the log of `cluster` among the backups in `dir`.
-    pub fn copy_from(&self, cluster: &Cluster, dir: &Path) -> Result<(), BackupError> {
-        let folder = Arc::new(LocalFolder(dir.join(LOG_FOLDER).join(cluster.name.as_str())));
-        let from = Self { folder, ..self.clone() };
-        self.copy_missing(&from)
-    }
-
-    /// Moves the timelines. The old log is whole until the new one is.
-    pub(in crate::backup) fn move_to(&self, to: &Self) -> Result<(), BackupError> {
-        let keys = self.showing(Inherited::Prunable).list()?;
-        to.copy_missing(self)?;
-        self.delete_in_order(keys.keys())
-    }
-
-    pub(super) fn copy_missing(&self, from: &Self) -> Result<(), BackupError> {
-        let there = self.list()?;
-        // A marker sorts after its segment, so it still counts in the copy. An outdated one must not count again.
-        let objects = from.list()?;
-        let outdated = Catalog::from_objects(&objects).outdated_markers;
-        for (key, stamp) in &objects {
-            let is_there = there.get(key).is_some_and(|copy| copy.size == stamp.size);
-            if !key.starts_with(RECORDER)
-                && !is_there
-                && !outdated.contains(key)
-                && let Some(bytes) = from.get(key)?
-            {
-                self.put(key, bytes)?;
-            }
-        }
-        Ok(())
-    }
-
     /// Returns the objects of the cluster's own timelines, except those that are dated in the future.
     pub(super) fn list(&self) -> Result<Objects, BackupError> {
         let mut objects = self.folder.files()?;
+        if let Some(withheld) = &self.withheld {
+            objects.extend(withheld.folder.files()?);
+        }
         objects.retain(|key, stamp| !time_of(key).is_some_and(|date| is_in_future(date, || Some(*stamp))));
         Ok(owners::only_own(objects, &self.scope, self.inherited))
     }
@@ -146,18 +131,30 @@ impl ChangeLog {
     }
 
     pub(super) fn get_all(&self, keys: &[String]) -> Vec<Result<Option<Vec<u8>>, BackupError>> {
-        self.folder.read_all(keys, MAX_SEGMENT_SIZE)
+        let mut objects = self.folder.read_all(keys, MAX_SEGMENT_SIZE);
+        if let Some(withheld) = &self.withheld {
+            for (object, local) in objects.iter_mut().zip(withheld.folder.read_all(keys, MAX_SEGMENT_SIZE)) {
+                if !matches!(local, Ok(None)) {
+                    *object = local;
+                }
+            }
+        }
+        objects
     }
 
     pub(super) fn put(&self, key: &str, bytes: Vec<u8>) -> Result<(), BackupError> {
         #[cfg(test)]
         tests::damage::fail_if_asked(&self.folder.path())?;
-        self.folder.write(key, bytes)
+        match &self.withheld {
+            Some(withheld) if withheld.takes_new_data => withheld.folder.write(key, bytes),
+            _ => self.folder.write(key, bytes),
+        }
     }
 
     pub(super) fn delete(&self, key: &str) -> Result<(), BackupError> {
         #[cfg(test)]
         tests::damage::fail_if_asked(&self.folder.path())?;
+        self.withheld.iter().try_for_each(|withheld| withheld.folder.remove(key))?;
         self.folder.remove(key)
     }
 }

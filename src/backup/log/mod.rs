@@ -19,6 +19,7 @@ mod search;
 pub(crate) mod testing;
 #[cfg(test)]
 mod tests;
+mod transfer;
 mod undo;
 mod upkeep;
 
@@ -30,6 +31,7 @@ pub(crate) use replay::{LogCheck, ReplayedId, parse_replayed_id};
 pub(crate) use restorable::{Restorable, Route, Target};
 pub(crate) use scrub::Upkeep;
 pub(crate) use search::{Found, Matches, Recorded, Search, SearchResult};
+pub(crate) use transfer::Copied;
 pub(crate) use undo::{Accident, Undo, UndoObstacle};
 
 pub use super::log_error::LogError;

@@ -46,6 +46,7 @@ fn base(revision: u64, at: u64) -> Base {
 fn log_in(dir: &Path) -> ChangeLog {
     ChangeLog {
         folder: Arc::new(LocalFolder(dir.join("_log/test"))),
+        withheld: None,
         retention: Retention::default(),
         scope: BackupScope::by_name(&"test".parse().unwrap()),
         inherited: Inherited::All,

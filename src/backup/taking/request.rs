@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::etcd::{Client, Login};
 use crate::host::Host;
 use crate::spec::model::Verify;
-use crate::units::{Bytes, ClusterId, ClusterName, MemberName, Revision, Timestamp, Version};
+use crate::units::{Bytes, ClusterId, ClusterName, MemberName, Revision, Span, Timestamp, Version};
 
 /// A request to take one backup.
 pub struct Request<'a> {
@@ -26,6 +26,32 @@ pub struct Request<'a> {
     pub tools: Tools<'a>,
     pub now: Timestamp,
     pub progress: &'a (dyn Fn(Progress) + Send + Sync),
+}
+
+/// Why a backup is taken.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// A person or a schedule has asked for it. Only Quorate's own service has an `interval`.
+    Requested { interval: Option<Span> },
+    /// A run takes it along with a change.
+    Change,
+    /// A restore takes it of the data that it is about to replace.
+    Restore,
+}
+
+impl Purpose {
+    pub(in crate::backup) fn interval(self) -> Option<Span> {
+        match self {
+            Self::Requested { interval } => interval,
+            Self::Change | Self::Restore => None,
+        }
+    }
+}
+
+impl Default for Purpose {
+    fn default() -> Self {
+        Self::Requested { interval: None }
+    }
 }
 
 /// The member that the backup is taken from.

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use super::programs::Release;
-use super::request::{Request, V2Part, V3Part};
+use super::request::{Purpose, Request, V2Part, V3Part};
 use super::v2::{self, TakeOutcome};
 use super::v3;
 use super::v3_compare::LiveMember;
@@ -31,7 +31,7 @@ const ATTEMPTS: u32 = 3;
 #[derive(Default)]
 pub(in crate::backup) struct Circumstances<'a> {
     pub record: Option<IdentityRecord>,
-    pub precedes_change: bool,
+    pub purpose: Purpose,
     pub setup: ClusterSetup,
     /// Those for whom the secrets in the setup are encrypted.
     pub recipients: &'a [String],
@@ -50,6 +50,7 @@ struct Identity {
 struct Parts {
     v3: Option<V3Content>,
     v2: Option<V2Content>,
+    key_count: Option<u64>,
     checks: Vec<Check>,
     users: SnapshotUsers,
 }
@@ -106,7 +107,7 @@ impl HiddenBackup {
 pub(in crate::backup) async fn take_hidden(
     request: &Request<'_>,
     follower: Option<LiveMember<'_>>,
-    Circumstances { record, precedes_change, setup, recipients, arrival }: Circumstances<'_>,
+    Circumstances { record, purpose, setup, recipients, arrival }: Circumstances<'_>,
 ) -> Result<HiddenBackup, BackupError> {
     let started = Instant::now();
     let part = PartDir::create(request.dir, request.id)?;
@@ -130,7 +131,10 @@ pub(in crate::backup) async fn take_hidden(
         cluster_version: identity.version.cluster,
         tools_version: request.tools.version.clone(),
         before: request.before.cloned(),
-        precedes_change,
+        precedes_change: matches!(purpose, Purpose::Change | Purpose::Restore),
+        precedes_restore: purpose == Purpose::Restore,
+        interval: purpose.interval(),
+        key_count: parts.key_count,
         taken_at: request.now.whole_second(),
         duration_ms: u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX),
         verify: request.verify,
@@ -190,10 +194,12 @@ async fn collect(attempt: Attempt<'_>) -> Result<Parts, BackupError> {
 /// backup nor newer than that backup's end, because etcd skips v3 entries up to the index recorded in the db.
 async fn take_parts(attempt: Attempt<'_>) -> Result<TakeOutcome<Parts>, BackupError> {
     let Attempt { request, dir, arrival, .. } = attempt;
-    let mut parts = Parts { v3: None, v2: None, checks: Vec::new(), users: SnapshotUsers::default() };
+    let mut parts = Parts { v3: None, v2: None, key_count: None, checks: Vec::new(), users: SnapshotUsers::default() };
     let mut saved = None;
     if let Some(part) = request.v3 {
         let taken = v3::save(request, part, dir, arrival, &mut parts.checks).await?;
+        // A compaction may have overtaken the snapshot. Only retention reads the count, so the backup does without.
+        parts.key_count = request.source.client.count_keys_at(taken.content().revision).await.ok();
         parts.v3 = Some(taken.content());
         saved = Some((part, taken));
     }

@@ -17,7 +17,7 @@ use crate::backup::error::BackupError;
 use crate::backup::formats::archive::{self, Contents, Destination, PACKED_LIMIT};
 use crate::backup::formats::directory;
 use crate::backup::formats::manifest::{Check, V2_ARCHIVE, V2Content};
-use crate::etcd::{Consistency, EtcdError, V2Tree};
+use crate::etcd::{Client, Consistency, EtcdError, V2Tree};
 use crate::host::{Command, Output, Privilege};
 use crate::spec::model::Verify;
 use crate::units::{Bytes, Hasher, Sha256};
@@ -64,8 +64,7 @@ pub(in crate::backup) async fn pull(
     };
     let path = dir.join(V2_ARCHIVE);
     let before = read_live_tree(request).await?;
-    // Without the barrier, 3.x would miss the last acknowledged write, because its commit is not in the WAL yet.
-    client.v2_barrier().await?;
+    barrier(client).await?;
     let mut attempt = 0;
     let (size, sha256) = loop {
         attempt += 1;
@@ -88,10 +87,26 @@ pub(in crate::backup) async fn pull(
     Ok(Pulled { size, sha256, contents, live })
 }
 
+/// Without a barrier, 3.x would miss the last acknowledged write, because its commit is not in the WAL yet.
+async fn barrier(client: &Client) -> Result<(), EtcdError> {
+    match client.v2_barrier().await {
+        // The WAL must still reach as far as the v3 snapshot. Like the two quorum reads, any two entries see to that.
+        Err(EtcdError::V2NotServed { .. }) => {
+            client.raft_noop().await?;
+            client.raft_noop().await
+        }
+        passed => passed,
+    }
+}
+
+/// Returns `None` if nothing is compared, or if the v2 API is off.
 async fn read_live_tree(request: &Request<'_>) -> Result<Option<V2Tree>, EtcdError> {
-    match request.verify {
-        Verify::Restore => request.source.client.v2_tree(Consistency::Linearizable).await.map(Some),
-        Verify::Hash => Ok(None),
+    if request.verify == Verify::Hash {
+        return Ok(None);
+    }
+    match request.source.client.v2_tree(Consistency::Linearizable).await {
+        Err(EtcdError::V2NotServed { .. }) => Ok(None),
+        read => read.map(Some),
     }
 }
 
@@ -116,7 +131,6 @@ pub(in crate::backup) async fn verify_by_restore(
     db: Option<&v3::Saved>,
 ) -> Result<(V2Content, Vec<Check>), BackupError> {
     let mut content = pulled.content();
-    let Some(live) = &pulled.live else { return Ok((content, Vec::new())) };
     (request.progress)(Progress::Unpacking);
     let data_dir = dir.join("trial-v2");
     archive::read(&dir.join(V2_ARCHIVE), Destination::Directory(&data_dir)).await?;
@@ -135,21 +149,26 @@ pub(in crate::backup) async fn verify_by_restore(
     let removed = tokio::fs::remove_dir_all(&data_dir).await;
     let restored = restored.map_err(BackupError::from_restored_copy)?;
     removed.map_err(|error| BackupError::file(&data_dir, &error))?;
-    let compared = v2_compare::compare(&live.before, &live.after, &restored)
-        .map_err(|problem| BackupError::V2Differs { problem })?;
+    let digest = restored.digest();
+    let outcome = match &pulled.live {
+        Some(live) => compare(live, &restored)?,
+        None => format!("{} are readable; not compared, because the members' v2 API is off", digest.keys),
+    };
     let check = Check {
         what: "test restore, all v2 keys and directories".to_owned(),
-        result: format!(
-            "{} match the live cluster; {} changed during the backup; {} expired; hidden keys cannot be listed; \
-             restored {}",
-            compared.equal,
-            compared.changed_meanwhile,
-            compared.expired,
-            network.describe()
-        ),
+        result: format!("{outcome}; hidden keys cannot be listed; restored {}", network.describe()),
     };
-    content.keys = Some(restored.digest());
+    content.keys = Some(digest);
     Ok((content, vec![check]))
+}
+
+fn compare(live: &LiveTrees, restored: &V2Tree) -> Result<String, BackupError> {
+    let compared = v2_compare::compare(&live.before, &live.after, restored)
+        .map_err(|problem| BackupError::V2Differs { problem })?;
+    Ok(format!(
+        "{} match the live cluster; {} changed during the backup; {} expired",
+        compared.equal, compared.changed_meanwhile, compared.expired
+    ))
 }
 
 /// Requests a retry if the raft snapshot in the backup is newer than the v3 snapshot, because etcd cannot start from

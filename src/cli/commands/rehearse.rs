@@ -23,7 +23,7 @@ use crate::view::{Again, rehearsal as view};
 #[derive(Debug, Args)]
 #[command(mut_arg("age_key", |key| key.requires("backup")))]
 pub(in crate::cli) struct RehearseArgs {
-    /// Restore the clone from this backup instead of a fresh one: an ID, a backup directory or a snapshot file.
+    /// Restore the clone from this backup instead of a fresh one: an ID, `latest`, a backup directory or a snapshot file.
     #[arg(long, value_name = "BACKUP")]
     backup: Option<String>,
     #[command(flatten)]

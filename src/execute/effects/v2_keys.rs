@@ -1,5 +1,8 @@
 //! Deletes the v2 store's content, after it has been backed up and before the members stop serving it.
 
+use std::collections::BTreeMap;
+
+use crate::etcd::{EtcdAdmin, EtcdError};
 use crate::execute::effects::{Performer, done};
 use crate::execute::interfaces::error::Performed;
 use crate::journal::{Detail, EffectResult};
@@ -25,4 +28,15 @@ pub async fn delete(performer: &Performer<'_>, through: &MemberName, hidden: &[S
         vec![fix!("stop the clients that write through the v2 API, which the next version removes")],
         None,
     ))
+}
+
+/// Returns whether a member does not serve its v2 keys. After a restore they are then not compared again, as they were
+/// when the cluster was assembled.
+pub async fn is_api_off(clients: &BTreeMap<MemberName, &dyn EtcdAdmin>) -> bool {
+    for client in clients.values() {
+        if matches!(client.v2_count().await, Err(EtcdError::V2NotServed { .. })) {
+            return true;
+        }
+    }
+    false
 }

@@ -8,8 +8,8 @@ use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 
 use crate::backup::{
-    Assembled, Assembly, ExamineBy, Examined, LiveMember, Occasion, Progress, Repository, Request, Source, Tools,
-    TrialListens, V2Part, V3Compare, V3Part, assemble, examine, packed_set, removed_members, verify_file,
+    Assembled, Assembly, ExamineBy, Examined, LiveMember, Occasion, Progress, Purpose, Repository, Request, Source,
+    Tools, TrialListens, V2Part, V3Compare, V3Part, assemble, examine, packed_set, removed_members, verify_file,
 };
 use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, VerifiedBackup};
 use crate::execute::interfaces::error::ExecuteError;
@@ -18,10 +18,11 @@ use crate::journal::Detail;
 use crate::knowledge::Feature;
 use crate::observe::declared_login;
 use crate::plan::base::layout;
-use crate::plan::model::{BackupAction, InstallAction, Plan, RestoreAction};
+use crate::plan::model::{BackupAction, InstallAction, Kind, Plan, RestoreAction};
 use crate::runtime::installation::MemberInstallation;
 use crate::spec::model::Verify;
-use crate::units::{ClusterId, Hinted, MemberId, MemberName, Timestamp, Version};
+use crate::state::second_backup_id;
+use crate::units::{ClusterId, Hinted, MemberId, MemberName, Problem, Timestamp, Version};
 
 /// For finding a follower to compare a backup with. After that, the backup's source is used.
 const FOLLOWER_DEADLINE: Duration = Duration::from_secs(2);
@@ -58,13 +59,19 @@ impl Backups for World {
         early: Option<VerifiedBackup>,
         progress: &(dyn Fn(Progress) + Send + Sync),
     ) -> Result<StoredBackup, ExecuteError> {
-        let VerifiedBackup { pending, gaps } = match early {
+        let VerifiedBackup { pending, mut gaps } = match early {
             Some(early) => early,
             None => take_and_verify(self, plan, run, action, Timing::InItsStep, progress).await?,
         };
         let repository = Repository::of(&self.cluster.backup);
         let (taken, plain) = repository.keep(pending, self.signing_key.as_ref(), progress).await?;
-        self.state.keep_backup_manifest(run, &taken.manifest.text())?;
+        self.state.keep_backup_manifest(&taken.manifest.id, &taken.manifest.text())?;
+        if self.cluster.backup.withholds() {
+            gaps.push(Problem::observed(format!(
+                "the backup stays on this machine, because the spec sets neither encrypt_to nor encrypt = false for {}",
+                self.cluster.backup.dir.display()
+            )));
+        }
         let pruned = repository.prune(&self.cluster, &self.backup_scope, &self.needed_backups);
         let manifest = taken.manifest;
         let detail = Detail::Backup {
@@ -148,11 +155,13 @@ async fn take_and_verify(
         _ => local_release(world, &action.tools, &member.arch)?,
     };
     let host_etcdctl = layout::staged(&world.cluster.runtime, &action.tools, "etcdctl");
+    let id = if action.follows_change { second_backup_id(run) } else { run.to_owned() };
+    let precedes_version = !plan.kind().only_reads() && !plan.kind().is_maintenance() && !action.follows_change;
     let request = Request {
         cluster: &world.cluster.name,
-        id: run,
+        id: &id,
         dir: &world.cluster.backup.dir,
-        before: (!plan.kind().only_reads() && !plan.kind().is_maintenance()).then_some(&plan.summary.to),
+        before: precedes_version.then_some(&plan.summary.to),
         verify: action.verify,
         source: Source {
             name: &action.member,
@@ -181,7 +190,11 @@ async fn take_and_verify(
     );
     let occasion = Occasion {
         follower,
-        precedes_change: !plan.kind().only_reads(),
+        purpose: match plan.kind {
+            Kind::Backup => Purpose::Requested { interval: action.interval },
+            Kind::Restore | Kind::RestoreKeys => Purpose::Restore,
+            _ => Purpose::Change,
+        },
         is_tentative: timing == Timing::Early,
         setup: recorded.setup,
         scope: &world.backup_scope,

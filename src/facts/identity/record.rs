@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::KeySample;
 use super::lineage::{BranchPoint, Settlement};
 use crate::facts::urls::is_same_place;
-use crate::units::{BranchId, ClusterId, ClusterIdentity, ClusterName, RaftIndex, Revision, Timestamp};
+use crate::units::{BranchId, ClusterId, ClusterIdentity, ClusterName, RaftIndex, Revision, Span, Timestamp};
 
 /// The number of earlier peer URLs that a record keeps.
 const MAX_FORMER_URLS: usize = 32;
@@ -112,6 +112,10 @@ pub(crate) struct KnownBackup {
     pub revision: Option<Revision>,
     /// `None` if an earlier release took it.
     pub record: Option<IdentityRecord>,
+    /// A person or a schedule has asked for it, and not a change.
+    pub is_scheduled: bool,
+    /// The interval of the service that took it.
+    pub interval: Option<Span>,
     /// It has to be replayed from the change log.
     pub is_moment: bool,
 }

@@ -180,6 +180,8 @@ pub struct V2Left {
     pub keys: u64,
     /// The first few of them, formatted for display.
     pub first: Vec<String>,
+    /// The WAL has written further keys, which may have expired since.
+    pub may_have_more: bool,
 }
 
 /// Which v2 entries a raft log holds. Each variant includes the ones before it.

@@ -126,13 +126,20 @@ catalogue! {
          member.",
         ["Fix the cause, and run ", quorate!("maintain"), ". If you have dealt with it by hand, run ",
          quorate!("maintain", "dismiss"), "."];
+    EncryptionChosen: "encryption-chosen", plan Check, drift Critical Undeclared,
+        "If backups go to a bucket, the spec must say whether they are encrypted. Until then, repairs, restores and services \
+         keep theirs on the controller.",
+        "A backup has every key, including secrets, and a bucket often has more readers than the cluster.",
+        "In the `backup` block, set encrypt_to to the public key that `age-keygen -o key.txt` prints, and keep that file. To \
+         store plain backups, set encrypt = false instead.";
     RestorePossible: "restore-possible", drift Warning Undeclared,
-        "A restore of the newest backup would not be refused. This is only advice, unless the `drift` block sets `backup`. \
-         What only empty hosts need stays advice without `include_keys`.",
+        "A restore of the newest backup would not be refused. What only empty hosts need is advice without `include_keys`. \
+         With `encrypt_to`, missing keys of Kubernetes or a missing token are a finding until `include_keys` is set either way.",
         "An obstacle to a restore is otherwise found on the day on which the cluster is gone.",
         "Remove the obstacle that the finding names.";
     BackupRecent: "backup-recent", drift Warning Undeclared, doctor Advice,
-        "The latest backup is no older than `backup` in the `drift` block allows.",
+        "The latest backup is no older than `backup` in the `drift` block allows, or else than three intervals of the \
+         schedule on which backups were taken.",
         "If the cluster is lost, so is everything written since that backup.",
         ["Run ", quorate!("backup"), ", and find out why the scheduled backup did not run."];
     LogCurrent: "log-current", drift Warning Undeclared,

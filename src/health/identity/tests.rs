@@ -109,6 +109,8 @@ fn restored(situation: Situation, id: ClusterId) -> Situation {
 
 fn backup(id: &str, seconds: u64, record: Option<IdentityRecord>) -> KnownBackup {
     KnownBackup {
+        is_scheduled: true,
+        interval: None,
         id: id.to_owned(),
         taken_at: at(seconds),
         served_until: at(seconds),

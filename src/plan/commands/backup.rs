@@ -6,16 +6,16 @@ use crate::facts::survey::Survey;
 use crate::plan::base::draft::Draft;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
-use crate::plan::model::{BackupAction, Plan, PlanKind, Refusal, Rung};
+use crate::plan::model::{Action, BackupAction, Plan, PlanKind, Refusal, Rung};
 use crate::plan::preconditions::checks::backup::{check_test_restore_auth, check_v2_has_host};
 use crate::plan::preconditions::checks::{disk_space, health, restart};
 use crate::plan::preconditions::data_swap;
 use crate::plan::preconditions::needs::{Gathered, Lookup, Need, PlanResult};
-use crate::plan::preconditions::preparation::backup::{action, source};
+use crate::plan::preconditions::preparation::backup::{action, has_v2_keys, source};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::backup::push_steps;
 use crate::spec::model::{Cluster, Verify};
-use crate::units::{MemberName, Problem, Version, fix, quorate};
+use crate::units::{MemberName, Problem, Span, Version, fix, quorate};
 
 /// The plan of a standalone backup.
 pub struct PlannedBackup {
@@ -30,6 +30,15 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Optio
     gathered.require([Need::Lookup(Lookup::HiddenV2Keys)])?;
     let planned = gathered.with_releases(input, &plan(input)?.wanted, plan)??;
     planned.plan.map(|plan| gathered.pin_test_restore_releases(input, plan)).transpose()
+}
+
+/// Has the backup record the interval of its service, by which `drift` notices when that stops.
+pub(crate) fn set_interval(plan: &mut Plan, interval: Option<Span>) {
+    for step in plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps) {
+        if let Action::Backup(action) = &mut step.action {
+            action.interval = interval;
+        }
+    }
 }
 
 /// Plans a standalone backup. The cluster may be unhealthy, as long as a member is serving.
@@ -53,7 +62,8 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
     };
     let declared = &input.cluster.version;
     let near = declared.minor() == live.minor() || input.knowledge.next_minor(live.minor()) == Some(declared.minor());
-    let tools = if near { declared.clone() } else { live.clone() };
+    let can_read_all = input.knowledge.backs_up_v2(declared) || !survey.members.iter().any(has_v2_keys);
+    let tools = if near && can_read_all { declared.clone() } else { live.clone() };
     let Some((mut action, source)) = action(input.cluster, &survey, input.knowledge, &tools).zip(source(&survey))
     else {
         refuse_none_serving(&survey, &mut findings);

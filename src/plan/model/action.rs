@@ -360,6 +360,12 @@ pub struct BackupAction {
     pub v2: Option<V2Backup>,
     /// The release whose tools take and restore the backup.
     pub tools: Version,
+    /// The interval of the service that takes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub interval: Option<Span>,
+    /// It is the second backup of its run, and has the cluster as the run leaves it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub follows_change: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -83,7 +83,7 @@ pub(crate) enum Lookup {
     V2Content,
     /// The v2 entries that a start would replay from the WAL.
     V2Entries,
-    /// The v2 keys that the API does not list, which decide whether a backup includes the v2 store.
+    /// The v2 keys that the API does not list or does not serve, which decide whether a backup includes the v2 store.
     HiddenV2Keys,
     /// Whether a database may list a promoted member as a learner.
     StoredLearners,

@@ -2,11 +2,12 @@
 
 use crate::facts::survey::Survey;
 use crate::plan::base::estimate as estimates;
+use crate::plan::base::input::Input;
 use crate::plan::model::{Action, BackupAction, Step};
 pub use crate::plan::preconditions::checks::backup::{check, check_test_restore_release};
 pub use crate::plan::preconditions::preparation::backup::{action, host_program, tools};
 use crate::spec::model::Cluster;
-use crate::units::{Bytes, Span};
+use crate::units::{Bytes, Span, Version};
 
 /// Returns the step that stages [`host_program`], for a plan that stages nothing else.
 pub fn stage_tool(cluster: &Cluster, action: &BackupAction) -> Option<Step> {
@@ -42,4 +43,11 @@ pub(crate) fn push_steps(
     }
     let duration = estimate(&action, survey);
     steps.push(Step::new(Action::Backup(action), why).takes(duration));
+}
+
+/// Adds a backup of the cluster as a downgrade to `version` leaves it.
+pub(crate) fn push_after_downgrade(input: &Input<'_>, survey: &Survey<'_>, version: &Version, steps: &mut Vec<Step>) {
+    let Some(action) = action(input.cluster, survey, input.knowledge, version) else { return };
+    let why = format!("{} cannot restore the backups from before the downgrade", version.minor());
+    push_steps(input.cluster, survey, BackupAction { follows_change: true, ..action }, &why, steps);
 }

@@ -194,7 +194,8 @@ fn empty_v2_api_is_disabled() {
 /// The v2 API is disabled, but its keys remain in the members' store.
 #[test]
 fn unserved_v2_keys_are_refused_or_served_again_and_deleted() {
-    let left = V2Left { keys: 40, first: ["\"/a\"", "\"/b\"", "\"/c\""].map(str::to_owned).to_vec() };
+    let left =
+        V2Left { may_have_more: false, keys: 40, first: ["\"/a\"", "\"/b\"", "\"/c\""].map(str::to_owned).to_vec() };
     let case = healthy("3.5.37").to("3.6.18").by(&["3.5.37"]).every_etcd(|etcd| etcd.v2_keys = None);
     let case = case.every_facts(write_args_to_unit).facts("m2", |facts| facts.data_dir.v2_left = Some(left.clone()));
     let refused = rewriting(case.clone()).refused_by(&["no-v2-content"]);

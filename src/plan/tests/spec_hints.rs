@@ -21,7 +21,7 @@ fn with_unknown_files(situation: Situation) -> Situation {
 fn refused_for_options() -> Vec<Situation> {
     let v2_to_3_6 = |keys| healthy("3.5.37").to("3.6.18").by(&["3.5.37"]).v2_data(keys, Bytes(1));
     let unserved = v2_to_3_6(0).started_with("").every_etcd(|etcd| etcd.v2_keys = None).every_facts(|facts| {
-        facts.data_dir.v2_left = Some(V2Left { keys: 1, first: vec!["\"/a\"".to_owned()] });
+        facts.data_dir.v2_left = Some(V2Left { may_have_more: false, keys: 1, first: vec!["\"/a\"".to_owned()] });
     });
     vec![
         v2_to_3_6(0).started_with("--enable-v2=true"),

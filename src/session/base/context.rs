@@ -17,7 +17,7 @@ use crate::knowledge::{Knowledge, KnowledgeError};
 use crate::plan::model::Plan;
 use crate::plan::preconditions::checks::external::{HostCommand, check_command};
 use crate::runtime::Templates;
-use crate::spec::model::{Cluster, DriftPolicy};
+use crate::spec::model::{Cluster, DriftPolicy, WithheldDir};
 use crate::spec::{Diagnostic, Inputs, declared_clusters, default_state_dir};
 use crate::state::{State, StateLock};
 use crate::units::{BranchId, ClusterName, MemberName, Minor, RuleId, Span};
@@ -74,6 +74,10 @@ pub struct Session {
     pub(in crate::session) accepted: Mutex<BTreeSet<RuleId>>,
     /// Its backups are for a recorder, which makes them bases of the change log itself.
     pub(crate) is_for_recorder: bool,
+    /// It works for a service, which no person has just started.
+    pub(crate) is_service: bool,
+    /// The interval at which the backup service takes its backups.
+    pub(crate) backup_interval: Option<Span>,
     /// The user has said that the cluster exists, so it must not be created.
     pub(crate) must_exist: bool,
     /// The user has said that the cluster is new, although the store has backups with its name.
@@ -125,7 +129,10 @@ impl Session {
     pub fn of_saved(plan: &Plan) -> Result<Self, SessionError> {
         secrets::register_without_spec(plan);
         let modules = Arc::new(Modules::load(plan.modules_dir.as_deref())?);
-        Ok(Self::new(plan.declared.clone(), modules, state_of_saved(plan)))
+        let state = state_of_saved(plan);
+        let mut cluster = plan.declared.clone();
+        cluster.backup.withheld_dir = WithheldDir::in_state(state.dir());
+        Ok(Self::new(cluster, modules, state))
     }
 
     pub(in crate::session) fn new(cluster: Cluster, modules: Arc<Modules>, state: State) -> Self {
@@ -153,6 +160,8 @@ impl Session {
             accepted: Mutex::default(),
             allows_unsigned: false,
             is_for_recorder: false,
+            is_service: false,
+            backup_interval: None,
             must_exist: false,
             is_new_cluster: false,
             may_start_pods: true,

@@ -126,7 +126,9 @@ impl Registry {
     pub fn backup_policy(&self, cluster: &ClusterName) -> Result<BackupPolicy, StateError> {
         let default = default_backup_of(&self.settings, cluster);
         Ok(match self.latest_plans(cluster)?.next() {
-            Some(plan) if plan.declared.backup.dir != default_backup_dir(&plan.state_dir) => plan.declared.backup,
+            Some(plan) if plan.declared.backup.dir != default_backup_dir(&plan.state_dir) => {
+                BackupPolicy { withheld_dir: default.withheld_dir, ..plan.declared.backup }
+            }
             Some(plan) => plan.declared.backup.in_place_of(default),
             None => default,
         })

@@ -42,7 +42,8 @@ impl Session {
         Box::pin(self.consult_backups(&mut live)).await;
         let plan = self.decide(&mut live, events, backup::decide).await;
         let plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
-        let plan = plan.ok_or_else(|| SessionError::NoTools { missing: live.missing_releases() })?;
+        let mut plan = plan.ok_or_else(|| SessionError::NoTools { missing: live.missing_releases() })?;
+        backup::set_interval(&mut plan, self.backup_interval);
         if let Some((recorded, loss)) = live.observation.inventory.identity.as_ref().and_then(|found| found.loss()) {
             let text = Problem::observed(format!("the cluster has lost data: {}", describe_loss(recorded, loss)))
                 .fix(fix!("See ", quorate!("status")));

@@ -101,7 +101,7 @@ pub(in crate::session) async fn add_base(
     backup: &BackupSummary,
 ) -> Result<(), Problem> {
     let now = Timestamp::now();
-    let log = log.showing(Inherited::None);
+    let log = log.showing(Inherited::None).for_recording();
     let catalog = log.catalog().map_err(|error| error.problem())?;
     // The bases of a log that has stopped would be kept for nothing.
     if catalog.until().is_none_or(|until| now.since(until) > cluster.backup.retention.log_timeout()) {

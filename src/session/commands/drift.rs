@@ -334,7 +334,8 @@ pub(in crate::session) fn newest_backup(inventory: &Inventory) -> Result<Option<
         return Err(error.clone());
     }
     let newest = found.own_backups().next_back();
-    Ok(newest.map(|backup| NewestBackup { id: backup.id.clone(), taken_at: backup.taken_at.whole_second() }))
+    let interval = drift::schedule::interval(found.own_backups());
+    Ok(newest.map(|backup| NewestBackup { id: backup.id.clone(), taken_at: backup.taken_at.whole_second(), interval }))
 }
 
 fn is_routine(plan: &Plan) -> bool {

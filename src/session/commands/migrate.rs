@@ -5,9 +5,10 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-use crate::backup::log::ChangeLog;
+use crate::backup::log::{ChangeLog, Copied};
 use crate::backup::{BackupError, BranchStore, Repository, Trust};
 use crate::erased::CollectMap as _;
+use crate::plan::preconditions::checks::plain_data;
 use crate::session::base::error::SessionError;
 use crate::session::base::locks::this_process;
 use crate::session::stored::origin::require_signing_key;
@@ -28,7 +29,7 @@ pub(crate) struct Migrated {
     pub backups: usize,
     /// The runs and backups that the store already had.
     pub already_there: usize,
-    /// The backups that were not copied because they are damaged, each with the reason.
+    /// Why a damaged backup, or a plain change log, was not copied.
     pub skipped: Vec<String>,
 }
 
@@ -41,6 +42,11 @@ impl Records {
         let declared: BTreeMap<_, _> = self.clusters.iter().map(|cluster| (&cluster.name, cluster)).collect_map();
         let mut runs = local.runs_by_cluster(&declared.keys().copied().cloned().collect::<Vec<_>>())?;
         runs.retain(|name, _| self.named.as_ref().is_none_or(|named| named == name));
+        for (name, ids) in &runs {
+            if let Some(cluster) = declared.get(name) {
+                check_plain_data(cluster, &backup_dirs(&local, ids))?;
+            }
+        }
         let mut all = Vec::new();
         for (name, ids) in runs {
             let shared = self.state.for_cluster(&name);
@@ -64,6 +70,15 @@ fn backup_dirs(local: &State, runs: &[String]) -> BTreeSet<PathBuf> {
     let policies = runs.iter().filter_map(|id| Some(local.run(id).ok()?.plan.ok()?.declared.backup));
     let used = policies.filter(|policy| policy.store().is_none()).map(|policy| policy.dir);
     used.chain([default_backup_dir(local.dir())]).filter_map(|dir| dir.canonicalize().ok()).collect()
+}
+
+fn check_plain_data(cluster: &Cluster, dirs: &BTreeSet<PathBuf>) -> Result<(), SessionError> {
+    for dir in dirs {
+        if Repository::in_dir(dir).list()?.complete.iter().any(|backup| backup.manifest.cluster == cluster.name) {
+            return plain_data::require_choice(&cluster.backup).map_err(SessionError::Refused);
+        }
+    }
+    Ok(())
 }
 
 async fn copy_backups(
@@ -94,7 +109,10 @@ async fn copy_backups(
                 Err(error) => return Err(error.into()),
             }
         }
-        ChangeLog::of(cluster, &scope).copy_from(cluster, dir)?;
+        if ChangeLog::of(cluster, &scope).copy_from(cluster, dir)? == Copied::Withheld {
+            let dir = cluster.backup.withheld_dir.path().display();
+            migrated.skipped.push(format!("the change log is not encrypted, so it stays on this machine, in {dir}"));
+        }
         BranchStore::of(cluster, &scope).copy_from(dir)?;
     }
     Ok(())

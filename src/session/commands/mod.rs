@@ -12,6 +12,7 @@ pub(crate) mod fleet;
 pub(crate) mod follow;
 pub(super) mod import;
 pub(super) mod import_stateful_set;
+pub(crate) mod latest;
 pub(crate) mod maintain;
 pub(super) mod migrate;
 pub(super) mod neighbors;

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::latest::LATEST;
 use crate::backup::log::{ChangeLog, LogError, Restorable, Route, Target, parse_replayed_id};
 use crate::backup::{self, BackupError, BackupScope, Identities, Opened, Repository, StoredBackup};
 use crate::execute::event::Event;
@@ -16,7 +17,7 @@ use crate::units::{Bytes, Hinted, Timestamp};
 /// What to restore from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum RestoreOrigin {
-    /// An ID, a path or a URL.
+    /// An ID, `latest`, a path or a URL.
     Backup(String),
     Log(Target),
     /// The newest intact database file of a member.
@@ -66,8 +67,8 @@ impl Session {
     }
 
     fn is_path(&self, backup_ref: &str) -> bool {
-        backup_ref.contains('/')
-            || (Path::new(backup_ref).exists() && !self.cluster.backup.dir.join(backup_ref).is_dir())
+        let is_id = backup_ref == LATEST || self.cluster.backup.dir.join(backup_ref).is_dir();
+        backup_ref.contains('/') || (!is_id && Path::new(backup_ref).exists())
     }
 
     /// If a base or a segment turns out to be damaged, looks for another route, such as one from an older base.
@@ -131,7 +132,11 @@ impl Session {
         if self.is_path(backup_ref) {
             return self.open_at(Path::new(backup_ref), events).await;
         }
-        let not_there = match repository.get(backup_ref) {
+        let found = match backup_ref {
+            LATEST => Ok(self.latest_backup().await?),
+            id => repository.get(id),
+        };
+        let not_there = match found {
             Ok(backup) => {
                 let opened = self.fetch(&repository, backup.clone(), events).await;
                 if let Err(error) = &opened {

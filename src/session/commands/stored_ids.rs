@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use crate::backup;
 use crate::erased::Order as _;
+use crate::spec::model::BackupPolicy;
 use crate::spec::{Inputs, default_backup_dir, default_state_dir, load};
 use crate::state::ids_in;
 
@@ -25,8 +26,7 @@ impl StoredIds {
         };
         let clusters = loaded.spec.clusters.into_iter();
         let wanted = clusters.filter(|one| cluster.is_none_or(|name| one.name.as_str() == name));
-        let mut backup_dirs: Vec<PathBuf> =
-            wanted.filter(|cluster| cluster.backup.store().is_none()).map(|cluster| cluster.backup.dir).collect();
+        let mut backup_dirs: Vec<PathBuf> = wanted.map(|cluster| local_dir(cluster.backup)).collect();
         backup_dirs.order();
         backup_dirs.dedup();
         Self { state_dir: loaded.spec.settings.state_dir, backup_dirs }
@@ -48,4 +48,9 @@ impl StoredIds {
         ids.dedup();
         ids
     }
+}
+
+/// A bucket is too slow to list for a completion.
+fn local_dir(policy: BackupPolicy) -> PathBuf {
+    if policy.store().is_some() { policy.withheld_dir.path().to_owned() } else { policy.dir }
 }

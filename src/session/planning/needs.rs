@@ -6,6 +6,8 @@ use crate::execute::ExecuteError;
 use crate::observe::{peer_names, v2_left, wal};
 use crate::plan::Input;
 use crate::plan::commands::decision::Decision;
+use crate::plan::model::Refusal;
+use crate::plan::preconditions::checks::plain_data;
 use crate::plan::preconditions::identity::Intent;
 use crate::plan::preconditions::needs::{Gathered, Lookup, Need, NoPlan, PlanResult};
 use crate::runtime::data_move::inspect_target;
@@ -33,7 +35,7 @@ impl Session {
             let input =
                 Input { held: held.as_ref(), creation, cut_off, ..self.plain_input(&live.observation.inventory) };
             match planner(&input, &live.gathered) {
-                Ok(decision) => return decision.reviewed(&input).map_err(SessionError::Refused),
+                Ok(decision) => return self.review(decision, &input).map_err(SessionError::Refused),
                 Err(NoPlan::Refused(refusals)) if matches!(live.intent, Intent::Recover | Intent::ReplaceData) => {
                     return Err(self.with_destroy_diagnosis(SessionError::Refused(refusals), live));
                 }
@@ -41,6 +43,17 @@ impl Session {
                 Err(NoPlan::Needs(needs)) => self.gather(live, needs, events).await?,
             }
         }
+    }
+
+    fn review<T: Decision>(&self, decision: T, input: &Input<'_>) -> Result<T, Vec<Refusal>> {
+        let mut decision = decision.reviewed(input)?;
+        // A service must go on after an update of quorate. Its backups stay on this machine instead.
+        if !self.is_service
+            && let Some(plan) = decision.plan_mut()
+        {
+            plain_data::check(plan, input)?;
+        }
+        Ok(decision)
     }
 
     async fn gather(&self, live: &mut Live, needs: Vec<Need>, events: Events<'_>) -> Result<(), SessionError> {
@@ -110,7 +123,9 @@ impl Session {
             Lookup::KubeadmConfig => kubeadm::look_up(&mut observation.inventory, hosts).await,
             Lookup::StoredLearners => learners::look_up(members, hosts).await,
             Lookup::V2Entries => {}
-            Lookup::HiddenV2Keys => v2_left::look_up_hidden(observation, &plain, (&nonce, timeout)).await,
+            Lookup::HiddenV2Keys => {
+                v2_left::look_up_unlisted(observation, &plain, &self.modules.knowledge, (&nonce, timeout)).await;
+            }
         }
     }
 }

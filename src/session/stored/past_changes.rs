@@ -124,7 +124,7 @@ fn change_record(plan: &Plan, lines: &[Line]) -> Option<LastRun> {
     let from = from?.clone();
     // A resumed run may back up a member that has the new version already. The old version cannot restore that.
     let is_of_old_version = backed_up_version(plan).is_none_or(|version| version.minor() == from.minor());
-    let backup = if is_of_old_version { lines.iter().rev().find_map(backup) } else { None };
+    let backup = if is_of_old_version { lines.iter().find_map(backup) } else { None };
     Some(LastRun { from, to: plan.summary.to.clone(), binaries, backup })
 }
 

@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::time::Duration;
 
 use crate::backup::log::ChangeLog;
 use crate::backup::{
     self, BackupError, BackupScope, BranchStore, Manifest, Pruning, Repository, Sifted, StoredBackup, Trust, retention,
-    why_not_counted,
+    undo_points, why_not_counted,
 };
 use crate::drift::Baseline;
 use crate::execute::event::UnexpectedLines;
@@ -16,7 +15,7 @@ use crate::health::identity::checks::describe_branch;
 use crate::journal::{Detail, EffectResult, Ending, Entry};
 use crate::plan::commands::leftovers::{NeededRuns, PastRun, needed_runs};
 use crate::plan::commands::restore;
-use crate::plan::model::{Kind, PlanKind};
+use crate::plan::model::PlanKind;
 use crate::session::base::context::{Session, knowledge_of, take_cluster};
 use crate::session::base::error::SessionError;
 use crate::session::base::registry::{Registry, stand_in};
@@ -25,8 +24,6 @@ use crate::spec::model::Cluster;
 use crate::spec::{Diagnostic, Inputs, Severity, SpecRule, VarArgument, default_state_dir};
 use crate::state::{Holder, LockSeen, State, StateError, StoredRun};
 use crate::units::{ClusterName, Timestamp, Version};
-
-const UNDO_RETENTION: Duration = Duration::from_secs(7 * 24 * 3600);
 
 /// A stored run, or the reason that it cannot be read.
 pub struct Recorded {
@@ -251,7 +248,7 @@ fn shared_with_other_branches<'b>(
 /// - those needed by runs in this state
 /// - those that anyone is restoring
 /// - those that are unsigned or dated in the future, which count for nothing below
-/// - the last one from before a loss of data
+/// - the last one from before a loss of data, and those that undo a mass deletion or a restore
 /// - those from before a rebuild, which the other branch needs if it still runs
 /// - those taken before a change by a run with a different state, since only that state records whether the change
 ///   finished
@@ -286,21 +283,19 @@ pub(in crate::session) fn needed_backups(
         let why = "it is from before a rebuild, and the other branch may still need it";
         needed.insert(inherited.manifest.id.clone(), why.to_owned());
     }
-    let stored = retention::times_of(&taken);
     let now = Timestamp::now();
     for id in ChangeLog::of(cluster, scope).needed_bases(&taken, now)? {
         needed.entry(id).or_insert_with(|| "a base of the change log".to_owned());
     }
-    let is_undo = |id: &str| own.contains(id) && state.run_head(id).is_some_and(|head| head.kind == Kind::RestoreKeys);
-    for (id, _) in stored.iter().filter(|(id, at)| now.since(*at) < UNDO_RETENTION && is_undo(id)) {
-        needed
-            .entry((*id).to_owned())
-            .or_insert_with(|| "it has what a restore of keys overwrote, and is kept for 7 days".to_owned());
+    for (id, why) in undo_points::kept(&taken) {
+        needed.entry(id).or_insert(why);
     }
     // The backups of runs would take the places of scheduled ones, if there are any.
-    let scheduled: Vec<StoredBackup> = taken.iter().filter(|kept| kept.manifest.is_scheduled()).cloned().collect();
-    let counted = if scheduled.is_empty() { stored } else { retention::times_of(&scheduled) };
-    let times: Vec<_> = pending.map(|now| ("", now)).into_iter().chain(counted.into_iter().rev()).collect();
+    let has_scheduled = taken.iter().any(|kept| kept.manifest.is_scheduled());
+    let mut counted = taken.clone();
+    counted.retain(|kept| if has_scheduled { kept.manifest.is_scheduled() } else { !kept.manifest.precedes_restore });
+    let stored = retention::times_of(&counted);
+    let times: Vec<_> = pending.map(|now| ("", now)).into_iter().chain(stored.into_iter().rev()).collect();
     for (id, why) in retention::kept(cluster.backup.retention, &times) {
         needed.entry(id.to_owned()).or_insert(why);
     }

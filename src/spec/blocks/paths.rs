@@ -6,6 +6,7 @@ use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
 use crate::spec::section::{Placed, Section};
 use crate::spec::text;
+use crate::units::looks_like_url;
 
 /// The maximum path length, which is Linux's limit.
 const MAX_PATH_LEN: usize = 4096;
@@ -58,6 +59,12 @@ pub fn resolve(path: &str, dir: &Path, home: Option<&str>) -> Result<PathBuf, St
     }
     if path.len() > MAX_PATH_LEN {
         return Err(format!("A path can be at most {MAX_PATH_LEN} bytes long."));
+    }
+    if looks_like_url(path) {
+        let shown = text::quoted(path);
+        return Err(format!(
+            "{shown} looks like a URL, but this is a path on this machine. If it is one, begin it with \"./\"."
+        ));
     }
     if let (Some(rest), Some(home)) = (path.strip_prefix("~/"), home.filter(|home| home.starts_with('/'))) {
         return Ok(Path::new(home).join(rest).components().collect());

@@ -6,7 +6,7 @@ use hcl_edit::structure::Block;
 
 use super::super::model::{
     Availability, BackupPolicy, HoldPoint, OnFailure, PreReleases, Probe, Retention, RollbackPoints, Rollout,
-    SettingsPolicy, StoreLocation, Toggle, ToolSettings, Users, V2Content, Verify,
+    SettingsPolicy, StoreLocation, Toggle, ToolSettings, Users, V2Content, Verify, WithheldDir,
 };
 use super::super::section::wrong_type;
 use super::{paths, store};
@@ -16,7 +16,7 @@ use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::source::FileId;
 use crate::spec::text;
 use crate::spec::value::Value;
-use crate::units::{Bytes, ClusterName, Span};
+use crate::units::{Bytes, ClusterName, Span, looks_like_url};
 
 pub const ROLLOUT: Schema = Schema {
     attributes: &[
@@ -58,6 +58,7 @@ pub const BACKUP: Schema = Schema {
         "log_interval",
         "verify",
         "compress",
+        "encrypt",
         "encrypt_to",
         "signed_by",
         "include_keys",
@@ -80,6 +81,8 @@ const MAX_PROBE_RATE: u64 = 20;
 /// Far above what etcd can run with.
 const MAX_MEMBERS: u64 = 1000;
 const DEFAULT_KEEP: u32 = 7;
+const DEFAULT_KEEP_DAILY: u32 = 7;
+const DEFAULT_KEEP_WEEKLY: u32 = 4;
 const MAX_KEEP: u64 = 10_000;
 const BACKUP_DIR: &str = "backups";
 const MAX_SIZE: Bytes = Bytes::mebi(20 * 1024);
@@ -194,12 +197,19 @@ pub fn default_backup(tool: &ToolSettings) -> BackupPolicy {
         dir: default_backup_dir(&tool.state_dir),
         s3: tool.shared_state.as_ref().map(|shared| shared.location.child(BACKUP_DIR)),
         encrypt_to: Vec::new(),
+        allows_plain: false,
+        withheld_dir: WithheldDir::in_state(&tool.state_dir),
         include_keys: false,
+        declines_keys: false,
         include_files: Vec::new(),
         keep: DEFAULT_KEEP,
         verify: Verify::Restore,
-        retention: Retention::default(),
+        retention: default_retention(),
     }
+}
+
+fn default_retention() -> Retention {
+    Retention { daily: DEFAULT_KEEP_DAILY, weekly: DEFAULT_KEEP_WEEKLY, ..Retention::default() }
 }
 
 /// Gives a cluster its own folder in a bucket, so that listing its backups does not read those of all the others.
@@ -230,23 +240,27 @@ pub fn backup(file: FileId, block: &Block, tool: &ToolSettings, cx: &mut Cx) -> 
     let encrypt_to = store::recipients(&section, cx);
     let (include_keys, include_files) = store::included(&section, !encrypt_to.is_empty(), cx);
     let policy = BackupPolicy {
+        allows_plain: store::allows_plain(&section, !encrypt_to.is_empty(), cx),
         encrypt_to,
-        include_keys,
+        include_keys: include_keys == Some(true),
+        declines_keys: include_keys == Some(false),
         include_files,
         keep: keep.unwrap_or(policy.keep),
         verify: verify.unwrap_or(policy.verify),
-        retention: retention(&section, cx),
+        // A spec that sets `keep` has chosen how many backups it wants.
+        retention: retention(&section, if keep.is_some() { Retention::default() } else { policy.retention }, cx),
         ..policy
     };
     (policy, store::signers(&section, cx))
 }
 
-fn retention(section: &Section, cx: &mut Cx) -> Retention {
+fn retention(section: &Section, defaults: Retention, cx: &mut Cx) -> Retention {
     const INTERVALS: std::ops::RangeInclusive<Span> = Span::from_millis(100)..=Span::from_secs(3600);
-    let defaults = Retention::default();
-    let [hourly, daily, weekly] = ["keep_hourly", "keep_daily", "keep_weekly"].map(|name| {
-        section.whole_number(name, 0..=MAX_KEEP, cx).and_then(|count| u32::try_from(count.value).ok()).unwrap_or(0)
-    });
+    let mut count =
+        |name| section.whole_number(name, 0..=MAX_KEEP, cx).and_then(|count| u32::try_from(count.value).ok());
+    let hourly = count("keep_hourly").unwrap_or(defaults.hourly);
+    let daily = count("keep_daily").unwrap_or(defaults.daily);
+    let weekly = count("keep_weekly").unwrap_or(defaults.weekly);
     let interval = section.parsed::<Span>("log_interval", SpecRule::Value, "Invalid duration", cx);
     if let Some(Placed { site, .. }) = interval.as_ref().filter(|it| !INTERVALS.contains(&it.value)) {
         let detail = format!("log_interval must be between {} and {}.", INTERVALS.start(), INTERVALS.end());
@@ -266,7 +280,7 @@ fn read_location(section: &Section, policy: &mut BackupPolicy, cx: &mut Cx) -> b
     let directory = match value.strip_prefix("file://") {
         Some(path) if path.starts_with('/') => Ok(path),
         Some(_) => Err(format!("{shown} is not absolute. file:// must be followed by an absolute path.")),
-        None if value.contains("://") => Err(format!(
+        None if looks_like_url(&value) => Err(format!(
             "{shown} is not supported. Use a directory on this machine, as a path or a file:// URL, or \
              \"s3://BUCKET/PREFIX\" or \"az://CONTAINER/PREFIX\"."
         )),

@@ -128,7 +128,8 @@ pub fn recipients(section: &Section, cx: &mut Cx) -> Vec<String> {
             text::quoted(&key)
         ),
         Some(Err(RecipientError::Empty)) => {
-            "The list is empty. Add a recipient, or set encrypt_to = null for backups without encryption.".to_owned()
+            "The list is empty. Add a recipient, or set encrypt = false instead, for backups without encryption."
+                .to_owned()
         }
         Some(Err(RecipientError::NotBuilt(missing))) => {
             format!("It cannot be used, because {missing}. To use it, {}.", MissingFeature::FIX)
@@ -141,6 +142,18 @@ pub fn recipients(section: &Section, cx: &mut Cx) -> Vec<String> {
     };
     cx.reports.error(SpecRule::Value, site, "Invalid encrypt_to", detail);
     Vec::new()
+}
+
+/// Reads `encrypt`, and returns whether it is false.
+pub fn allows_plain(section: &Section, has_recipients: bool, cx: &mut Cx) -> bool {
+    let Some(Placed { value: encrypts, site }) = section.flag("encrypt", cx) else { return false };
+    if encrypts && !has_recipients {
+        let detail = "Set encrypt_to to a list of age recipients. Quorate creates no key, because a lost one loses every backup.";
+        cx.reports.error(SpecRule::Missing, site, "encrypt requires encrypt_to", detail);
+    } else if !encrypts && has_recipients {
+        cx.reports.error(SpecRule::Value, site, "encrypt = false contradicts encrypt_to", "Remove one of the two.");
+    }
+    !encrypts
 }
 
 /// Reads `signed_by`.
@@ -186,9 +199,10 @@ fn key_list(value: &Value) -> Option<Vec<String>> {
 }
 
 /// Reads `include_keys` and `include_files`.
-pub fn included(section: &Section, is_encrypted: bool, cx: &mut Cx) -> (bool, Vec<String>) {
+pub fn included(section: &Section, is_encrypted: bool, cx: &mut Cx) -> (Option<bool>, Vec<String>) {
     const FILES: &str = "include_files";
-    let with_keys = section.flag("include_keys", cx).is_some_and(|flag| flag.value);
+    let choice = section.flag("include_keys", cx).map(|flag| flag.value);
+    let with_keys = choice == Some(true);
     if with_keys && !is_encrypted {
         let detail = "Private keys are stored only in encrypted backups. Set encrypt_to to a list of age recipients.";
         cx.reports.error(
@@ -198,7 +212,7 @@ pub fn included(section: &Section, is_encrypted: bool, cx: &mut Cx) -> (bool, Ve
             detail,
         );
     }
-    let Some(Placed { value, site }) = section.plain_value(FILES, cx) else { return (with_keys, Vec::new()) };
+    let Some(Placed { value, site }) = section.plain_value(FILES, cx) else { return (choice, Vec::new()) };
     let text_of = |item: &Value| if let Value::String(path) = item { Some(path.clone()) } else { None };
     let paths: Option<Vec<String>> = match &value {
         Value::List(items, _) | Value::Set(items) => items.iter().map(text_of).collect(),
@@ -206,7 +220,7 @@ pub fn included(section: &Section, is_encrypted: bool, cx: &mut Cx) -> (bool, Ve
     };
     let Some(paths) = paths else {
         wrong_type(site, FILES, "a list of paths", &value, cx);
-        return (with_keys, Vec::new());
+        return (choice, Vec::new());
     };
     for reason in paths.iter().filter_map(|path| super::paths::check_host_path(path).err()) {
         cx.reports.error(SpecRule::Value, site, "Invalid host path", reason);
@@ -214,5 +228,5 @@ pub fn included(section: &Section, is_encrypted: bool, cx: &mut Cx) -> (bool, Ve
     if !with_keys && !paths.is_empty() {
         cx.reports.error(SpecRule::Missing, site, "include_files requires include_keys", "Set include_keys = true.");
     }
-    (with_keys, paths)
+    (choice, paths)
 }

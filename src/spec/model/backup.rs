@@ -1,6 +1,6 @@
 //! What is kept for a restore or a rollback, where, and for how long.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
@@ -19,9 +19,17 @@ pub struct BackupPolicy {
     /// The age recipients that new backups are encrypted to, if any.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub encrypt_to: Vec<String>,
+    /// The spec sets `encrypt = false`, so a bucket may get plain data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub allows_plain: bool,
+    #[serde(skip)]
+    pub withheld_dir: WithheldDir,
     /// Backups also have the members' private keys, and those of Kubernetes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub include_keys: bool,
+    /// The spec sets `include_keys = false`, so the keys are kept in another way.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub declines_keys: bool,
     /// Further files and directories on the hosts.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub include_files: Vec<String>,
@@ -37,6 +45,11 @@ impl BackupPolicy {
         self.retention.compress
     }
 
+    /// Whether new data stays on the controller, because the spec names a bucket and neither `encrypt_to` nor `encrypt = false`.
+    pub(crate) fn withholds(&self) -> bool {
+        self.s3.is_some() && self.encrypt_to.is_empty() && !self.allows_plain
+    }
+
     /// Returns the policy that the same `backup` block gives another cluster.
     pub(crate) fn of_sibling(&self, cluster: &ClusterName) -> Self {
         let Some(own) = &self.s3 else { return self.clone() };
@@ -44,6 +57,36 @@ impl BackupPolicy {
         Self { dir: location.url().into(), s3: Some(location), ..self.clone() }
     }
 }
+
+/// The directory for the plain data that a bucket must not get.
+///
+/// Each controller has its own. So it is not stored in a plan, and makes no difference between two declarations.
+#[derive(Debug, Clone)]
+pub struct WithheldDir(PathBuf);
+
+impl WithheldDir {
+    pub(crate) fn in_state(state_dir: &Path) -> Self {
+        Self(state_dir.join("withheld"))
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.0
+    }
+}
+
+impl Default for WithheldDir {
+    fn default() -> Self {
+        Self::in_state(&crate::spec::default_state_dir(Path::new("")))
+    }
+}
+
+impl PartialEq for WithheldDir {
+    fn eq(&self, _other: &Self) -> bool {
+        true
+    }
+}
+
+impl Eq for WithheldDir {}
 
 /// What is kept besides the newest backups, and in which form.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,6 +106,7 @@ pub struct Retention {
     pub(crate) compress: bool,
 }
 
+/// What a stored plan means if it has none. The defaults of a spec keep more.
 impl Default for Retention {
     fn default() -> Self {
         Self {

@@ -149,6 +149,7 @@ fn a_short_spec_gets_the_defaults() {
     let mut cluster = spec.clusters.into_iter().next().unwrap();
     assert_eq!(cluster.backup.dir, fixture.path().join(".quorate/backups"));
     cluster.backup.dir = "DIR".into();
+    cluster.backup.withheld_dir = Default::default();
     assert_debug_snapshot!(cluster);
 }
 

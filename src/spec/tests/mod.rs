@@ -2,6 +2,7 @@
 
 mod accepted;
 mod arbitrary;
+mod backups;
 mod expressions;
 mod fleets;
 mod formatting;

@@ -274,6 +274,8 @@ pub fn upgrade() -> Plan {
         member_step(id, MemberFixture { member, role, from, to, how: HandOver::AtStop, settle: None, why })
     };
     let backup = Action::Backup(BackupAction {
+        interval: None,
+        follows_change: false,
         member: name("m2"),
         verify: Verify::Restore,
         v3: Some(V3Backup { not_older_than: Revision(18_231), compare_by_hash_kv: false }),
@@ -369,6 +371,8 @@ pub fn upgrade_with_settle() -> Plan {
         member_step(id, MemberFixture { member, role, from, to, how: HandOver::None, settle: settle(), why })
     };
     let backup = Action::Backup(BackupAction {
+        interval: None,
+        follows_change: false,
         member: name("m2"),
         verify: Verify::Restore,
         v3: None,

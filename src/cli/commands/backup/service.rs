@@ -57,6 +57,7 @@ struct Service<'a> {
     signals: Signals,
     board: Board,
     is_fleet: bool,
+    every: Duration,
     /// Limits the backups that recorders take at a time.
     turns: Semaphore,
 }
@@ -75,19 +76,19 @@ pub(super) fn run(args: &ServiceOptions, options: &FleetOptions, context: &Conte
     let turns = Semaphore::new(driver.parallelism(RUNS));
     let served = driver.runtime.block_on(board.serve(args.listen));
     served.map_err(|error| Failure::ruled(CommandRule::MachineFit, error.problem()))?;
-    let service = Service { driver, signals, board, is_fleet, turns };
     let every = args.every.map_or(DEFAULT_BASE_INTERVAL, Span::duration);
+    let service = Service { driver, signals, board, is_fleet, every, turns };
     if args.follow {
-        service.follow_all(&fleet, every)?;
+        service.follow_all(&fleet)?;
     } else {
-        service.back_up_all(fleet, || options.open(&selecting), every);
+        service.back_up_all(fleet, || options.open(&selecting));
     }
     Ok(Exit::Success)
 }
 
 impl Service<'_> {
-    fn back_up_all(&self, mut fleet: Fleet, reload: impl Fn() -> Result<Fleet, Failure>, every: Duration) {
-        let due_in = |selected: &Selected| self.board.due_in(&selected.cluster.name, every);
+    fn back_up_all(&self, mut fleet: Fleet, reload: impl Fn() -> Result<Fleet, Failure>) {
+        let due_in = |selected: &Selected| self.board.due_in(&selected.cluster.name, self.every);
         loop {
             self.board.retain(|name| fleet.clusters.iter().any(|selected| selected.cluster.name == *name));
             pool::each(&fleet.clusters, self.driver.parallelism(RUNS), |selected| {
@@ -114,7 +115,7 @@ impl Service<'_> {
     }
 
     /// Each recorder has a thread and a runtime of its own, so that a slow store or cluster delays no other.
-    fn follow_all(&self, fleet: &Fleet, every: Duration) -> Result<(), Failure> {
+    fn follow_all(&self, fleet: &Fleet) -> Result<(), Failure> {
         let runtime = |_| tokio::runtime::Builder::new_current_thread().enable_all().build().map(Runtime);
         let no_threads = |error| Failure::ruled(CommandRule::MachineFit, format!("cannot start threads: {error}"));
         let runtimes: Vec<_> = fleet.clusters.iter().map(runtime).collect::<Result<_, _>>().map_err(no_threads)?;
@@ -124,7 +125,7 @@ impl Service<'_> {
             self.introduce(&fleet.session(selected));
             std::thread::scope(|scope| {
                 let host = Followed { service: self, cluster: &cluster.name, scope };
-                runtime.block_on(follow(&host, every, self.signals.stop()));
+                runtime.block_on(follow(&host, self.every, self.signals.stop()));
             });
         });
         Ok(())
@@ -149,6 +150,8 @@ impl Service<'_> {
     /// The lock is released with the session.
     fn back_up(&self, mut session: Session) -> Result<BackupSummary, Problem> {
         let context = self.context_of(&session.cluster.name);
+        session.is_service = true;
+        session.backup_interval = Some(self.every.into());
         session.lock_wait.stop = Some(self.signals.stop());
         let taken = self.driver.run(async {
             session::lock_for_run(&context, &mut session, "backup")?;

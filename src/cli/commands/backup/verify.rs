@@ -9,7 +9,7 @@ use crate::cli::args::{Json, SpecOptions};
 use crate::cli::command::{Command, Example, Invocation, PartialLine, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::{Failure, failure_of};
+use crate::cli::failure::{Failure, failure_of, session_failure};
 use crate::cli::fleet::args::ClusterOptions;
 use crate::cli::session;
 use crate::cli::session::runtime;
@@ -18,7 +18,7 @@ use crate::erased::Order as _;
 use crate::facts::log_damage::DamagedPart;
 use crate::facts::origin::Doubts;
 use crate::plan::preconditions::origin;
-use crate::session::{BrokenBackup, CommandRule, SessionError, change_log, doubts_about};
+use crate::session::{BrokenBackup, CommandRule, LATEST, SessionError, change_log, doubts_about};
 use crate::spec::model::StoreLocation;
 use crate::units::{Bytes, Hinted, Timestamp, fix, quorate};
 use crate::view::{Verified, verified_json, verified_text, warnings_text};
@@ -26,7 +26,7 @@ use crate::view::{Verified, verified_json, verified_text, warnings_text};
 /// Verify a backup against its checksums, and replay the change log after it.
 #[derive(Debug, Args)]
 pub(super) struct VerifyArgs {
-    /// A backup ID, `all`, a backup directory or URL, a file from `etcdctl snapshot save`, or a member/snap/db.
+    /// A backup ID, `latest`, `all`, a backup directory or URL, a file from `etcdctl snapshot save`, or a member/snap/db.
     #[arg(value_name = "ID", required_unless_present_any = ["all", "select"])]
     id: Option<String>,
     #[command(flatten)]
@@ -65,10 +65,20 @@ impl Command for VerifyArgs {
 const ALL: &str = "all";
 
 fn verify(args: &VerifyArgs, context: &Context) -> Result<Exit, Failure> {
-    let is_path = args.id() != ALL && (args.id().contains('/') || Path::new(args.id()).exists());
-    let verified = if is_path { vec![verify_path(args, context)?] } else { verify_stored_backups(args, context)? };
+    let verified = match args.id() {
+        LATEST => verify_stored_backups(&latest_id(args, context)?, args, context)?,
+        path if path != ALL && (path.contains('/') || Path::new(path).exists()) => vec![verify_path(args, context)?],
+        id => verify_stored_backups(id, args, context)?,
+    };
     context.screen.print(|| verified_json(&verified), |style| verified_text(&verified, style));
     Ok(if verified.iter().all(|one| one.problem.is_none()) { Exit::Success } else { Exit::Error })
+}
+
+fn latest_id(args: &VerifyArgs, context: &Context) -> Result<String, Failure> {
+    let mut session = session::open(context)?;
+    session.allows_unsigned = args.trust.allow_unsigned;
+    let latest = runtime()?.block_on(session.latest_backup()).map_err(|error| session_failure(error, &session))?;
+    Ok(latest.manifest.id)
 }
 
 /// Verifies a snapshot file, a backup directory or a backup's URL. Only the URL needs a spec, for the store's endpoint.
@@ -134,22 +144,22 @@ fn not_verified(error: BackupError) -> Failure {
     failure_of(SessionError::Backup(error))
 }
 
-fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Verified>, Failure> {
+fn verify_stored_backups(wanted: &str, args: &VerifyArgs, context: &Context) -> Result<Vec<Verified>, Failure> {
     let mut chosen = Vec::new();
     let mut broken = Vec::new();
     let records = args.clusters.open_records(context)?;
     for (cluster, cluster_backups) in records.clusters.iter().zip(records.backups().map_err(failure_of)?) {
-        let is_selected = |id: &str| args.id() == ALL || id == args.id();
+        let is_selected = |id: &str| wanted == ALL || id == wanted;
         let selected = cluster_backups.complete.into_iter().filter(|kept| is_selected(&kept.manifest.id));
         chosen.extend(selected.map(|kept| (cluster, kept)));
         broken.extend(cluster_backups.broken.into_iter().filter(|one| is_selected(&one.id)));
     }
     broken.order();
     broken.dedup();
-    if chosen.is_empty() && broken.is_empty() && args.id() != ALL {
+    if chosen.is_empty() && broken.is_empty() && wanted != ALL {
         return Err(Failure::hinted(
             CommandRule::IdKnown,
-            format!("backup {:?} does not exist", args.id()),
+            format!("backup {wanted:?} does not exist"),
             fix!("run ", quorate!("backup", "list"), " to list the backups, or pass the path of a snapshot file"),
         ));
     }
@@ -193,7 +203,7 @@ fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Ver
     }
     context.screen.warn(|style| warnings_text(&origin::warnings(&doubts), style));
     // A base that is gone is in no listing of the backups.
-    if args.id() == ALL {
+    if wanted == ALL {
         for cluster in &records.clusters {
             for damage in records.change_log(cluster).restorable().map_err(not_verified)?.damage(Timestamp::now()) {
                 let DamagedPart::Backup { id } = &damage.part else { continue };

@@ -75,7 +75,7 @@ pub(super) fn plan_leg(input: &Input<'_>, goal: &Version) -> Result<Plan, Vec<Re
     if !findings.refusals.is_empty() {
         return Err(nonempty_refusals(findings, &survey));
     }
-    let steps = upgrade::steps(&upgrade::StepInputs {
+    let mut steps = upgrade::steps(&upgrade::StepInputs {
         cluster: input.cluster,
         survey: &survey,
         knowledge: input.knowledge,
@@ -83,6 +83,10 @@ pub(super) fn plan_leg(input: &Input<'_>, goal: &Version) -> Result<Plan, Vec<Re
         releases: &pins,
         leaves_points: hosts::takes_rollback_points(input.cluster, &survey, &path),
     });
+    // Without a release, the run only waits for the end of the downgrade. `drift` then asks for the backup.
+    if path.is_downgrade() && path.to == *goal && changes_binaries {
+        backup::push_after_downgrade(input, &survey, &path.to, &mut steps);
+    }
     quorum::warn_downtime(input.cluster, &survey, &steps, &mut findings);
     v2_content::warn_v2_deletion(&steps, &mut findings);
     v2_content::warn_v2_api_disabled(input.cluster, input.knowledge, &survey, &path, &steps, &mut findings);

@@ -2,7 +2,7 @@
 
 use crate::facts::inventory::EtcdFacts;
 use crate::facts::survey::{Survey, SurveyedMember};
-use crate::knowledge::{KeySpace, Knowledge};
+use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::base::releases::why_missing;
@@ -17,10 +17,7 @@ use crate::units::Problem;
 pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
     check_test_restore_auth(cluster, survey, findings);
     check_v2_has_host(survey, findings);
-    let lost = |etcd: &EtcdFacts| {
-        let saved = knowledge.backup_rules(&etcd.server_version).any(|rule| rule.saves == KeySpace::V2);
-        etcd.v2_keys.unwrap_or_default() > 0 && !saved
-    };
+    let lost = |etcd: &EtcdFacts| etcd.v2_keys.unwrap_or_default() > 0 && !knowledge.backs_up_v2(&etcd.server_version);
     let Some((view, etcd)) = survey.serving().find(|(_, etcd)| lost(etcd)) else {
         return;
     };

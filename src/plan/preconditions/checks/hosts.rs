@@ -132,7 +132,8 @@ fn warn_etcdctl_not_upgraded(cluster: &Cluster, survey: &Survey<'_>, path: &Tran
     let mut by_dir: BTreeMap<&str, Vec<MemberName>> = BTreeMap::new();
     for member in survey.members.iter().filter(|member| path.left.contains(&member.view.name)) {
         let (Some(facts), Some(etcd)) = (member.facts(), member.etcd()) else { continue };
-        if facts.binary.with_etcdctl && etcd.server_version.minor() != cluster.version.minor() {
+        // Before a downgrade, etcdctl has either stayed at the older version or knows all of its commands.
+        if facts.binary.with_etcdctl && etcd.server_version.minor() < cluster.version.minor() {
             let dir = facts.binary.path.rsplit_once('/').map_or("", |(dir, _)| dir);
             by_dir.entry(dir).or_default().push(member.view.name.clone());
         }

@@ -16,6 +16,7 @@ pub(crate) mod options;
 pub(crate) mod own_data;
 pub(crate) mod packages;
 pub(crate) mod peer_tls;
+pub(crate) mod plain_data;
 pub(crate) mod quorum;
 pub(crate) mod quota;
 pub(crate) mod readd;

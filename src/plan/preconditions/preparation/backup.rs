@@ -13,14 +13,15 @@ pub fn action(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, too
     let source = source(survey)?;
     let etcd = source.etcd()?;
     let features = knowledge.features(&etcd.server_version);
-    let rules: Vec<_> = knowledge.backup_rules(&etcd.server_version).collect();
-    let v3 = rules.iter().any(|rule| rule.saves == KeySpace::V3).then(|| V3Backup {
+    let v3 = knowledge.backup_rules(&etcd.server_version).any(|rule| rule.saves == KeySpace::V3).then(|| V3Backup {
         not_older_than: survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.revision).max().unwrap_or_default(),
         compare_by_hash_kv: features.has(Feature::HashKv) && knowledge.features(tools).has(Feature::HashKv),
     });
+    // An upgrade to a release without the v2 store makes sure by itself that no unserved key is left.
+    let is_left_to_upgrade = etcd.v2_keys.is_none() && !knowledge.backs_up_v2(tools);
     // A version without v3 has only v2 keys, so they are backed up even if there are none.
-    let holds_v2 = v3.is_none() || etcd.v2_keys.is_some_and(|keys| keys > 0);
-    let saves_v2 = holds_v2 && rules.iter().any(|rule| rule.saves == KeySpace::V2);
+    let holds_v2 = v3.is_none() || (has_v2_keys(&source) && !is_left_to_upgrade);
+    let saves_v2 = holds_v2 && knowledge.backs_up_v2(&etcd.server_version);
     let v2 = if saves_v2 {
         source.facts().map(|facts| V2Backup {
             data_dir: facts.data_dir.path.clone(),
@@ -30,7 +31,28 @@ pub fn action(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, too
     } else {
         None
     };
-    Some(BackupAction { member: source.view.name.clone(), verify: cluster.backup.verify, v3, v2, tools: tools.clone() })
+    Some(BackupAction {
+        member: source.view.name.clone(),
+        verify: cluster.backup.verify,
+        v3,
+        v2,
+        tools: tools.clone(),
+        interval: None,
+        follows_change: false,
+    })
+}
+
+/// Returns whether the member may have v2 keys, even if its v2 API is off.
+pub fn has_v2_keys(member: &SurveyedMember<'_>) -> bool {
+    if let Some(keys) = member.etcd().and_then(|etcd| etcd.v2_keys) {
+        return keys > 0;
+    }
+    let Some(facts) = member.facts() else { return false };
+    match &facts.data_dir.v2_left {
+        Some(left) => left.keys > 0 || left.may_have_more,
+        // The search has failed, or is yet to be made.
+        None => facts.data_dir.newest_snap.as_ref().is_some_and(|snap| snap.v2_keys),
+    }
 }
 
 /// Returns the release whose tools verify the backup before a rung. A downgrade's test restore needs the release that

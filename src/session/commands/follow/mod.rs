@@ -227,15 +227,17 @@ impl<'a, H: Host> Recorder<'a, H> {
             )));
         };
         let cluster = session.cluster;
-        let log = ChangeLog::of(&cluster, &scope);
+        let whole_log = ChangeLog::of(&cluster, &scope);
+        let log = whole_log.clone().for_recording();
         let name = new_id();
         let own_log = log.clone();
         let own_name = name.clone();
-        let (restorable, end) = blocking(move || {
+        let (restorable, newest_timeline, end) = blocking(move || {
             own_log.set_recorder(&own_name)?;
             let restorable = own_log.restorable()?;
             let recorded = own_log.showing(Inherited::None).catalog()?;
-            own_log.end(&recorded).map(|end| (restorable, end))
+            let newest_timeline = whole_log.catalog()?.newest_timeline();
+            own_log.end(&recorded).map(|end| (restorable, newest_timeline, end))
         })
         .await?;
         Ok(Self {
@@ -249,7 +251,7 @@ impl<'a, H: Host> Recorder<'a, H> {
             ),
             signing_key,
             cluster,
-            newest_timeline: restorable.catalog.newest_timeline(),
+            newest_timeline,
             broken: Cell::default(),
             attempts: Cell::default(),
             sealed: Notify::new(),

@@ -28,7 +28,9 @@ printf '%s\n' cluster,env,wave,member,address one,test,1,h2,10.77.0.12 two,prod,
 sed -i "s/min_members = 3/min_members = 1/" "$SPEC/cluster.hcl"
 cp "$LAB_DIR/id_deploy" "$SPEC/id_ed25519"
 cp "$LAB_DIR/known_hosts" "$SPEC/"
+export QUORATE_VAR_backup_key=age1g4hzlj454gmuuadq800sk8ugpx04lc0x7a8pszjrnq7u5a872cyqdg0cca
 printf '%s\n' AWS_ACCESS_KEY_ID=dummy AWS_SECRET_ACCESS_KEY=dummy-secret AWS_EC2_METADATA_DISABLED=true \
+  "QUORATE_VAR_backup_key=$QUORATE_VAR_backup_key" \
   "QUORATE_VAR_s3_endpoint=http://10.77.0.1:${S3_PORTS[0]}" >"$SPEC/s3.env"
 tar -C "$WORK" -c fleet | on_host h1 tar -C /root -x
 grep '^kubectl ' "$SPEC/README.md" | on_host h1 'cd /root/fleet && sh -e'

@@ -82,6 +82,7 @@ assert_contains "$OUT$ERR" downgrade-under-way
 apply 3.5.37
 at_version 3.5.37
 assert_eq "$(data_v3)" "$v3" "v3 data"
+assert_eq "$(backup_tools)" 3.5.37 "tools version of the backup after the downgrade"
 
 log "upgrade again"
 apply 3.6.18
