@@ -9,6 +9,7 @@ use tokio::io::{AsyncWrite, AsyncWriteExt as _};
 use super::inventory::{Damage, DataDirFacts};
 use super::wal;
 use crate::etcd::{BoltError, SnapshotDb};
+use crate::facts::log_end::DatabasePosition;
 use crate::host::{Command, Host, HostError};
 use crate::units::{Bytes, MemberId, RaftIndex, Revision};
 
@@ -95,4 +96,12 @@ pub(crate) async fn copy_intact_database(
         Ok(db.revisions()?.current)
     };
     Ok(SnapshotDb::read(copy.path(), check).await.ok().map(|revision| (revision, copy)))
+}
+
+/// Returns how far a member's database has got, if it can be copied to the directory `scratch` and read.
+pub(crate) async fn database_position(host: &Host, data: &DataDirFacts, scratch: &Path) -> Option<DatabasePosition> {
+    let copy = copy_database(host, &data.path, scratch).await.ok()??;
+    let read =
+        |db: &SnapshotDb| Ok(DatabasePosition { applied: db.applied_index()?, revision: db.revisions()?.current });
+    SnapshotDb::read(copy.path(), read).await.ok()
 }

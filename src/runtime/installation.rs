@@ -12,11 +12,13 @@ use super::response::{run_script, run_script_with_input};
 use super::scripts::{self, Text};
 use crate::erased::Order as _;
 use crate::facts::inventory::{ContainerFacts, MemberFacts};
+use crate::facts::log_end::AsideData;
 use crate::facts::setup::{FileContent, FileRole, HostFile, MemberSetup};
 use crate::host::Host;
+use crate::observe::wal::read_aside;
 use crate::site::{Site, check_path};
 use crate::spec::model::{Cluster, Container, Runtime};
-use crate::units::{ClusterIdentity, MemberName};
+use crate::units::{ClusterIdentity, MemberName, RaftIndex};
 
 pub(crate) struct MemberInstallation<'a> {
     host: &'a Host,
@@ -48,10 +50,10 @@ impl<'a> MemberInstallation<'a> {
         .await
     }
 
-    /// Removes all files of a copy that `run` has retired, and the data of the copy before it.
+    /// Removes all files of a copy that `run` has retired, and the data of the copy before it if nothing was written to that.
     pub async fn remove_copy(&self, site: &Site, copy: ClusterIdentity, run: &str) -> Result<(), RuntimeError> {
         let wal = site.wal_dir.as_deref().unwrap_or_default();
-        let args = [
+        let args: [&str; 8] = [
             &self.list,
             self.runtime.unit().unwrap_or_default(),
             &site.data_dir,
@@ -59,8 +61,24 @@ impl<'a> MemberInstallation<'a> {
             &site.binary,
             &copy.to_string(),
             run,
+            if self.is_unchanged(site, run).await { "unchanged" } else { "changed" },
         ];
         self.run(scripts::REMOVE_COPY, &args).await
+    }
+
+    /// Returns whether the data that `run` has moved aside is known to have no write since its restore.
+    async fn is_unchanged(&self, site: &Site, run: &str) -> bool {
+        let suffix = format!(".quorate-replaced-{run}");
+        let dir = site.wal_dir.as_ref().unwrap_or(&site.data_dir);
+        let mut places = vec![format!("{dir}{suffix}"), format!("{dir}/member{suffix}")];
+        // The directory of a process is moved aside as a whole.
+        places.extend(site.service.home().and_then(|home| Some(format!("{home}{suffix}{}", dir.strip_prefix(home)?))));
+        for place in places {
+            if let AsideData::Log(last_write) = read_aside(self.host, &place).await {
+                return last_write.index == RaftIndex(0);
+            }
+        }
+        false
     }
 
     /// Forgets the list, once the files belong to a cluster that serves.

@@ -15,6 +15,15 @@ pub(crate) struct Hook {
     pub timeout: Span,
     /// `None` stands for every operation.
     pub during: Option<Vec<RollingOperation>>,
+    /// It also runs for a cluster that `restore -as-copy` has built.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub for_copies: bool,
+}
+
+/// Returns the hooks that a cluster runs. A copy often has the spec of its source, whose hooks would add it to the source's load
+/// balancer, or send the source's clients to it.
+pub(crate) fn in_effect(declared: &[Hook], is_copy: bool) -> Vec<Hook> {
+    declared.iter().filter(|hook| hook.for_copies || !is_copy).cloned().collect()
 }
 
 impl Hook {

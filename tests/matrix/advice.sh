@@ -66,6 +66,8 @@ take_step() {
   case $(jq -r '.edit // .action // .type' <<<"$1") in
     command)
       mapfile -t words < <(jq -r '.args[]' <<<"$1")
+      # The advice accepts no decision, and a survivor without a raft snapshot cannot bump its revision.
+      [[ ${words[0]} != recover ]] || words+=(-accept=revisions-go-back)
       run_quorate 0 "${words[@]}" -auto-approve
       ;;
     add-member) add_to_spec "$(jq -r '"member \"\(.member)\" {\\n\([.attributes | to_entries[] | "\(.key) = \"\(.value)\"\\n"] | add)}"' <<<"$1")" ;;

@@ -28,7 +28,7 @@ choose_repair() {
     add_to_spec "member \"$host\" {\n    address = \"$(address_of "$host")\"\n    state = \"absent\"\n  }"
   done
   if loses_quorum; then
-    REPAIR=(recover -auto-approve "${GONE[@]/#/-lost=}")
+    REPAIR=(recover -auto-approve -accept=revisions-go-back "${GONE[@]/#/-lost=}")
   else
     REPAIR=(apply -auto-approve "${BROKEN[@]/#/-replace=}")
   fi

@@ -51,7 +51,7 @@ impl RaftState {
 }
 
 /// Their names sort by age.
-fn files_in(dir: &Path, extension: &str) -> Option<Vec<PathBuf>> {
+pub(super) fn files_in(dir: &Path, extension: &str) -> Option<Vec<PathBuf>> {
     let paths = std::fs::read_dir(dir).ok()?.flatten().map(|entry| entry.path());
     let mut files: Vec<PathBuf> = paths.filter(|path| path.extension().is_some_and(|own| own == extension)).collect();
     files.order();

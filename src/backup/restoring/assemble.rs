@@ -6,7 +6,7 @@
 //! Five details are not in etcd's documentation:
 //!
 //! - Each assembly gets a new identity (by running `etcdctl backup` on the backup), so that two clusters from one
-//!   backup do not accept each other's messages. The etcdctl of 3.5 may keep the IDs of the cluster and the member.
+//!   backup do not accept each other's messages. The etcdctl of 3.5 needs help with that ([`super::new_ids`]).
 //! - The WAL in the backup has no v3 entries. So the first member takes a raft snapshot and is restarted. From then on
 //!   it sends new members the snapshot, which includes the database, instead of the log.
 //! - A member may campaign before it has replayed the membership changes in its log. If its raft snapshot lists only
@@ -25,6 +25,7 @@ use tokio::time::Instant;
 
 use super::agreement::{Disagreement, RaftState, find_disagreement};
 use super::examine::{Examined, unpack};
+use super::new_ids::ensure_new_ids;
 use crate::backup::error::BackupError;
 use crate::backup::formats::opened::Opened;
 use crate::backup::formats::pack::{Packed, pack};
@@ -200,6 +201,7 @@ impl Scratch<'_> {
     /// Copies the backup with new IDs, and moves the database along because etcdctl omits it.
     async fn renew_identity(&self, from: &Path, to: &Path) -> Result<(), BackupError> {
         self.release.copy_v2(from, to, self.limit).await?;
+        ensure_new_ids(from, to)?;
         let snap = to.join("member/snap");
         tokio::fs::create_dir_all(&snap).await.map_err(|error| BackupError::file(&snap, &error))?;
         let db = from.join("member/snap/db");

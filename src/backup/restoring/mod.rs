@@ -6,6 +6,7 @@ pub(crate) mod carried;
 pub(super) mod examine;
 pub(super) mod export;
 pub(super) mod key_scan;
+mod new_ids;
 pub(super) mod open;
 pub mod packed_set;
 pub(super) mod shrink;

@@ -18,7 +18,7 @@ use crate::view::{CleanReport, Left, clean_done_text, clean_json, clean_text};
 /// Remove files that quorate no longer needs from the hosts.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct CleanArgs {
-    /// Also remove what a rollback needs, and the data from before the last restore or move.
+    /// Also remove what a rollback needs, the data from before the last restore or move, and old data that no backup covers.
     #[arg(long)]
     include_rollback: bool,
     /// Show what would be removed, without removing it.

@@ -344,7 +344,7 @@ impl IdentityRecord {
         self.loss = None;
     }
 
-    fn is_in_history(&self, backup: &KnownBackup) -> bool {
+    pub fn is_in_history(&self, backup: &KnownBackup) -> bool {
         match &backup.record {
             Some(record) => record.history_started_at == self.history_started_at && record.loss.is_none(),
             None => Some(backup.taken_at) > self.history_started_at,

@@ -17,6 +17,7 @@ mod identity;
 mod member_fault;
 mod member_list;
 mod network;
+mod newer_backup;
 mod outage;
 mod pods;
 mod repair;
@@ -33,6 +34,7 @@ pub(crate) use cause::{Cause, CauseKind, Symptom};
 pub(crate) use comparison::healthy_profile;
 pub(crate) use cure::{Cure, CureAction, CureStep, RepairCommand};
 pub(crate) use history::{FailedCommand, LeftByRun, RunHistory, situation};
+pub(crate) use newer_backup::{FurthestBackup, lead_to_newer_backup, suggest_recovery};
 pub(crate) use symptom::cause_of;
 
 use crate::facts::inventory::Inventory;

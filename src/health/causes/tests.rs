@@ -1,6 +1,7 @@
 //! The cause and the cure of each way in which a cluster breaks.
 
 mod access;
+mod newer_backup;
 mod planned;
 mod silence;
 mod surroundings;

@@ -29,14 +29,18 @@ pub(crate) async fn log_ends(
 /// The newest file is enough, because each one begins with the member's identity and its raft state.
 async fn log_end(host: &Host, data: &DataDirFacts) -> Option<LogEnd> {
     let (dir, listing) = list(host, &data.path, data.wal_dir.as_deref()).await?;
-    let path = format!("{dir}/{}", files_from(&listing, RaftIndex(u64::MAX)).last()?);
+    let newest = files_from(&listing, RaftIndex(u64::MAX)).pop()?;
+    scan_file(host, &format!("{dir}/{newest}")).await?.result()
+}
+
+pub(super) async fn scan_file(host: &Host, path: &str) -> Option<EndScan> {
     let mut scan = EndScan::default();
     let mut skip = 0;
     let mut count = 1;
     while skip < MAX_BLOCKS && scan.pending() <= MAX_RECORD_SIZE {
-        let chunk = read_blocks(host, &path, skip, count).await?;
+        let chunk = read_blocks(host, path, skip, count).await?;
         if scan.feed(&chunk) == ScanProgress::FileDone || (chunk.len() as u64) < count * BLOCK_SIZE {
-            return scan.result();
+            return Some(scan);
         }
         skip += count;
         count = (count * GROWTH).min(MAX_BLOCKS_PER_READ);

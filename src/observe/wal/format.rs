@@ -95,6 +95,37 @@ struct V2Request {
     path: Vec<u8>,
 }
 
+/// An `InternalRaftRequest`, if it is one of those that change no key, lease or user.
+#[derive(Clone, PartialEq, prost::Message)]
+struct V3Request {
+    #[prost(oneof = "NoWrite", tags = "3, 10, 1012, 1013, 1102, 1106, 1107, 1202, 1300, 1301")]
+    no_write: Option<NoWrite>,
+}
+
+#[derive(Clone, PartialEq, prost::Oneof)]
+enum NoWrite {
+    #[prost(bytes, tag = "3")]
+    Range(Vec<u8>),
+    #[prost(bytes, tag = "10")]
+    Alarm(Vec<u8>),
+    #[prost(bytes, tag = "1012")]
+    Authenticate(Vec<u8>),
+    #[prost(bytes, tag = "1013")]
+    AuthStatus(Vec<u8>),
+    #[prost(bytes, tag = "1102")]
+    UserGet(Vec<u8>),
+    #[prost(bytes, tag = "1106")]
+    UserList(Vec<u8>),
+    #[prost(bytes, tag = "1107")]
+    RoleList(Vec<u8>),
+    #[prost(bytes, tag = "1202")]
+    RoleGet(Vec<u8>),
+    #[prost(bytes, tag = "1300")]
+    ClusterVersionSet(Vec<u8>),
+    #[prost(bytes, tag = "1301")]
+    MemberAttributesSet(Vec<u8>),
+}
+
 enum Frame {
     /// A record, and the number of bytes that its frame takes.
     Record(WalRecord, usize),
@@ -165,6 +196,47 @@ pub(crate) fn is_intact(mut bytes: &[u8], is_newest: bool) -> bool {
     }
 }
 
+/// Gives the files of one WAL another member and cluster ID. Each checksum covers all records before it, also in earlier files.
+pub(crate) struct OwnerChange {
+    metadata: Vec<u8>,
+    checksum: crc_fast::Digest,
+}
+
+impl OwnerChange {
+    pub(crate) fn to(member_id: MemberId, cluster_id: ClusterId) -> Self {
+        let metadata = Metadata { member_id: member_id.0, cluster_id: cluster_id.0 }.encode_to_vec();
+        Self { metadata, checksum: crc_fast::Digest::new(CrcAlgorithm::Crc32Iscsi) }
+    }
+
+    /// Returns the new content of the next file, or `None` if it is damaged. Its frames are padded, which etcd reads from 3.0 on.
+    pub(crate) fn rewrite(&mut self, mut bytes: &[u8]) -> Option<Vec<u8>> {
+        if !is_intact(bytes, false) {
+            return None;
+        }
+        let mut rewritten = Vec::new();
+        while let Frame::Record(mut record, size) = frame(bytes) {
+            if record.kind == METADATA_RECORD {
+                record.data.clone_from(&self.metadata);
+            }
+            self.checksum.update(&record.data);
+            record.checksum = u32::try_from(self.checksum.finalize()).ok()?;
+            rewritten.extend(padded_frame(&record));
+            bytes = &bytes[size..];
+        }
+        Some(rewritten)
+    }
+}
+
+fn padded_frame(record: &WalRecord) -> Vec<u8> {
+    let record = record.encode_to_vec();
+    let padding = (8 - record.len() % 8) % 8;
+    let mut header = record.len() as u64;
+    if padding > 0 {
+        header |= HAS_PADDING | (padding as u64) << 56;
+    }
+    [header.to_le_bytes().as_slice(), &record, &vec![0; padding]].concat()
+}
+
 /// Appends `bytes` to `pending`, and passes each complete record in it to `each`.
 fn read_records(pending: &mut Vec<u8>, bytes: &[u8], mut each: impl FnMut(&WalRecord)) -> ScanProgress {
     pending.extend_from_slice(bytes);
@@ -191,6 +263,7 @@ pub(crate) struct EndScan {
     commit: u64,
     last: u64,
     last_membership_change: u64,
+    last_write: u64,
     pending: Vec<u8>,
 }
 
@@ -208,6 +281,8 @@ impl EndScan {
                     self.last = entry.index;
                     if entry.kind != NORMAL_ENTRY {
                         self.last_membership_change = entry.index;
+                    } else if may_write(&entry.data) {
+                        self.last_write = self.last_write.max(entry.index);
                     }
                 }
                 _ => {}
@@ -228,6 +303,11 @@ impl EndScan {
     /// Returns the last entry that adds, removes or updates a member, or 0.
     pub(crate) fn last_membership_change(&self) -> RaftIndex {
         RaftIndex(self.last_membership_change)
+    }
+
+    /// Returns the highest entry that may change keys, leases or users, or 0.
+    pub(crate) fn last_write(&self) -> RaftIndex {
+        RaftIndex(self.last_write)
     }
 
     /// Returns `None` if the file is not a WAL, or nothing in it was ever committed.
@@ -344,6 +424,19 @@ fn classify(payload: &[u8]) -> V2Entries {
     }
 }
 
+/// Elections, restarts, logins and some reads add entries too. Any entry that is not known to be one of those counts as a write.
+fn may_write(payload: &[u8]) -> bool {
+    if payload.is_empty() {
+        return false;
+    }
+    let Ok(request) = V2Request::decode(payload) else { return true };
+    match request.method.as_deref() {
+        None => !V3Request::decode(payload).is_ok_and(|request| request.no_write.is_some()),
+        Some(b"QGET" | b"SYNC") => false,
+        Some(_) => classify(payload) != V2Entries::Metadata,
+    }
+}
+
 fn is_metadata(request: &V2Request) -> bool {
     let member = request.path.strip_prefix(b"/0/members/").and_then(|rest| rest.strip_suffix(b"/attributes"));
     let is_attributes = member.is_some_and(|id| (1..=16).contains(&id.len()) && id.iter().all(u8::is_ascii_hexdigit));
@@ -355,13 +448,33 @@ mod tests {
     use super::*;
 
     fn framed(kind: i64, data: Vec<u8>) -> Vec<u8> {
-        let record = WalRecord { kind, checksum: 0, data }.encode_to_vec();
-        let padding = (8 - record.len() % 8) % 8;
-        let mut frame = record.len() as u64;
-        if padding > 0 {
-            frame |= HAS_PADDING | (padding as u64) << 56;
+        padded_frame(&WalRecord { kind, checksum: 0, data })
+    }
+
+    #[test]
+    fn a_wal_with_a_new_owner_has_valid_checksums() {
+        let metadata = Metadata { member_id: 1, cluster_id: 2 }.encode_to_vec();
+        let record = WalRecord { kind: METADATA_RECORD, checksum: crc_fast::crc32_iscsi(&metadata), data: metadata };
+        let file = [framed(CHECKSUM_RECORD, Vec::new()), padded_frame(&record), vec![0; 64]].concat();
+        let owner = (MemberId(u64::MAX), ClusterId(7));
+        let mut change = OwnerChange::to(owner.0, owner.1);
+        let files = [change.rewrite(&file).unwrap(), change.rewrite(&file).unwrap()];
+        assert!(files.iter().all(|file| owner_of(file) == Some(owner) && is_intact(file, false)));
+        assert_ne!(files[0], files[1], "the second file continues the checksum of the first");
+        assert_eq!(change.rewrite(&file[..20]), None);
+    }
+
+    #[test]
+    fn only_entries_that_may_change_data_count_as_writes() {
+        let v3_put = vec![0x22, 0x03, 0x0a, 0x01, b'k'];
+        let v3_range = vec![0x1a, 0x03, 0x0a, 0x01, b'k'];
+        let login = V3Request { no_write: Some(NoWrite::Authenticate(Vec::new())) }.encode_to_vec();
+        for write in [v3_put, v2("PUT", "/1/key"), v2("DELETE", "/1/key"), vec![0xff]] {
+            assert!(may_write(&write), "{write:?}");
         }
-        [frame.to_le_bytes().as_slice(), &record, &vec![0; padding]].concat()
+        for other in [Vec::new(), v3_range, login, v2("QGET", "/1/key"), v2("SYNC", ""), v2("PUT", "/0/version")] {
+            assert!(!may_write(&other), "{other:?}");
+        }
     }
 
     #[test]

@@ -2,11 +2,13 @@
 //!
 //! The files are read in growing chunks, because most of the newest one is preallocated and not worth transferring.
 
+mod aside;
 mod end;
 pub(crate) mod format;
 
 use std::collections::BTreeMap;
 
+pub(crate) use self::aside::read_aside;
 pub(crate) use self::end::log_ends;
 use self::format::{Scan, ScanProgress};
 use crate::erased::{CollectMap as _, Order as _, join_all};
@@ -113,16 +115,16 @@ async fn output_of(host: &Host, program: &str, args: &[&str]) -> Option<Vec<u8>>
     None
 }
 
-/// Returns the files that hold `index` and all later entries, in order. A file is named `SEQUENCE-FIRST_INDEX.wal`, in
-/// hexadecimal.
+/// A file is named `SEQUENCE-FIRST_INDEX.wal`, in hexadecimal.
+fn parse_name(name: &str) -> Option<(u64, u64)> {
+    let (sequence, first) = name.strip_suffix(".wal")?.split_once('-')?;
+    Some((u64::from_str_radix(sequence, 16).ok()?, u64::from_str_radix(first, 16).ok()?))
+}
+
+/// Returns the files that hold `index` and all later entries, in order.
 pub(super) fn files_from(listing: &str, index: RaftIndex) -> Vec<&str> {
-    let mut files: Vec<(u64, u64, &str)> = listing
-        .lines()
-        .filter_map(|name| {
-            let (sequence, first) = name.strip_suffix(".wal")?.split_once('-')?;
-            Some((u64::from_str_radix(sequence, 16).ok()?, u64::from_str_radix(first, 16).ok()?, name))
-        })
-        .collect();
+    let mut files: Vec<(u64, u64, &str)> =
+        listing.lines().filter_map(|name| parse_name(name).map(|(sequence, first)| (sequence, first, name))).collect();
     files.order();
     let start = files.iter().rposition(|(_, first, _)| *first <= index.0).unwrap_or_default();
     files[start..].iter().map(|(.., name)| *name).collect()

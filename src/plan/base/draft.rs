@@ -112,6 +112,7 @@ impl Draft {
             ignores_window: false,
             reboots_if_required: false,
             corrects_voters: false,
+            is_for_copy: input.is_copy(),
             restarts_only: Default::default(),
             hold_after: None,
             moves: Vec::new(),

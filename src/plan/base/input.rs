@@ -5,12 +5,14 @@ use std::time::Duration;
 
 use crate::diff;
 use crate::diff::certificates::Observed;
+use crate::facts::identity::IdentityRecord;
 use crate::facts::inventory::Inventory;
 use crate::health::address::Locator;
 use crate::knowledge::Knowledge;
 use crate::plan::base::hold::Held;
 use crate::plan::model::ReleasePin;
 use crate::site::Templates;
+use crate::spec::hooks::{self, Hook};
 use crate::spec::model::Cluster;
 use crate::units::{Minor, Version};
 
@@ -58,6 +60,15 @@ pub struct Input<'a> {
 impl<'a> Input<'a> {
     pub(crate) fn for_diff(&self, certificates: Option<&'a Observed>) -> diff::DiffInput<'a> {
         diff::DiffInput { cluster: self.cluster, inventory: self.inventory, knowledge: self.knowledge, certificates }
+    }
+
+    /// Whether `restore -as-copy` has built the cluster, or is building it.
+    pub(crate) fn is_copy(&self) -> bool {
+        self.inventory.own_record().is_some_and(IdentityRecord::is_copy)
+    }
+
+    pub(crate) fn hooks(&self) -> Vec<Hook> {
+        hooks::in_effect(&self.cluster.hooks, self.is_copy())
     }
 
     pub(crate) fn locator(&self) -> Locator<'a> {

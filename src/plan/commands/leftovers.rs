@@ -125,7 +125,7 @@ pub fn needed_runs(newest_first: impl IntoIterator<Item = PastRun>) -> NeededRun
 pub enum Extent {
     /// Only what is no longer needed.
     Usual,
-    /// Also what a rollback of the last upgrade would need.
+    /// Also what a rollback of the last upgrade would need, and replaced data that no backup covers.
     All,
 }
 
@@ -144,6 +144,8 @@ pub struct CleanupFacts<'a> {
     pub is_mixed: bool,
     /// The members whose host has another etcd that may use the same store.
     pub shared_store: &'a BTreeSet<MemberName>,
+    /// The paths of replaced data that may have writes which no backup has.
+    pub sole_copies: &'a BTreeSet<String>,
     pub extent: Extent,
 }
 
@@ -164,6 +166,9 @@ pub fn why_kept(member: &MemberName, leftover: &Leftover, known: &CleanupFacts<'
         )
     {
         return Some(format!("the data of {first} is being replaced; finish that first"));
+    }
+    if keeps_rollback_data && known.sole_copies.contains(&leftover.path) {
+        return Some("it may have writes that no backup has".to_owned());
     }
     match &leftover.kind {
         LeftoverKind::UsedRelease => Some("a member runs from it".to_owned()),
@@ -269,6 +274,7 @@ mod tests {
             being_replaced: &none,
             is_mixed,
             shared_store: &none,
+            sole_copies: &BTreeSet::new(),
             extent,
         };
         why_kept(&m1, &Leftover { kind, size: Bytes(1), path: "/x".to_owned() }, &known)
@@ -329,6 +335,7 @@ mod tests {
             being_replaced: &m1s,
             is_mixed: false,
             shared_store: &none,
+            sole_copies: &BTreeSet::new(),
             extent: Extent::All,
         };
         let left = |kind| Leftover { kind, size: Bytes(1), path: "/x".to_owned() };

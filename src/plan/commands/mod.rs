@@ -18,4 +18,5 @@ pub(crate) mod relocate;
 pub(super) mod restartable;
 pub mod restore;
 pub mod rollback;
+pub(crate) mod sole_copies;
 pub(crate) mod unattended;

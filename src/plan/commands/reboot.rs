@@ -16,7 +16,7 @@ use crate::plan::preconditions::needs::{Gathered, PlanResult};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::hooks;
 use crate::spec::hooks::{HookPoint, RollingOperation};
-use crate::spec::model::{Cluster, Rollout};
+use crate::spec::model::Rollout;
 use crate::units::{ClusterName, MemberName, Problem, fix, quorate};
 
 /// What each member's host reports about its next boot, or why that is unknown.
@@ -114,7 +114,7 @@ pub(crate) fn decide(input: &Input<'_>, request: &RebootRequest<'_>, gathered: &
     plan.reboots_if_required = request.if_required;
     edit_steps(&mut plan, |step| match &mut step.action {
         Action::Member(action) if !action.only_starts() => {
-            let is_kept = replace_restart(action, input.cluster, request);
+            let is_kept = replace_restart(action, input, request);
             step.estimate = estimate::member(&action.operations, &step.after);
             step.undo = Undo::NothingToUndo;
             is_kept
@@ -130,15 +130,15 @@ pub(crate) fn decide(input: &Input<'_>, request: &RebootRequest<'_>, gathered: &
 }
 
 /// Turns a member's restart into what is left of its reboot. Returns whether anything is.
-fn replace_restart(action: &mut MemberAction, cluster: &Cluster, request: &RebootRequest<'_>) -> bool {
-    let start = Operation::Start { timeout: cluster.rollout.ready_timeout };
+fn replace_restart(action: &mut MemberAction, input: &Input<'_>, request: &RebootRequest<'_>) -> bool {
+    let start = Operation::Start { timeout: input.cluster.rollout.ready_timeout };
     match (request.turn(&action.member), request.boots.get(&action.member)) {
         (Turn::Reboot, Some(Ok(boot))) => {
             let planned = |observed: &ObservedNeighbor| {
                 Some(Neighbor { cluster: observed.cluster.clone(), stop: observed.stop.clone().ok()? })
             };
             let neighbors: Vec<Neighbor> = request.neighbors_of(&action.member).filter_map(planned).collect();
-            let timeout = cluster.rollout.reboot_timeout.unwrap_or(Rollout::REBOOT_TIMEOUT);
+            let timeout = input.cluster.rollout.reboot_timeout.unwrap_or(Rollout::REBOOT_TIMEOUT);
             let reboot = Reboot { boot_id: boot.boot_id.clone(), timeout, neighbors: neighbors.clone() };
             action.operations.retain(|operation| *operation != start);
             action.operations.extend([Operation::Reboot(reboot), start]);
@@ -148,7 +148,8 @@ fn replace_restart(action: &mut MemberAction, cluster: &Cluster, request: &Reboo
             true
         }
         (Turn::Finish, _) => {
-            let after_start = hooks::calls(&cluster.hooks, HookPoint::AfterStart, RollingOperation::Reboot);
+            let hooks = input.hooks();
+            let after_start = hooks::calls(&hooks, HookPoint::AfterStart, RollingOperation::Reboot);
             action.operations = std::iter::once(start).chain(after_start.map(Operation::Hook)).collect();
             action.operations.len() > 1
         }

@@ -117,6 +117,9 @@ pub struct Plan {
     /// The plan restarts the members whose raft counts stale voters, in the order of its steps.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) corrects_voters: bool,
+    /// The cluster is a copy, and so runs only the hooks that have `for_copies`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_for_copy: bool,
     /// The members that `restart -member` names.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) restarts_only: BTreeSet<MemberName>,

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::data_move::{TargetFacts, TargetQuery};
 use crate::facts::inventory::Damage;
+use crate::facts::log_end::DatabasePosition;
 use crate::plan::base::input::{Input, MissingRelease};
 use crate::plan::base::releases;
 use crate::plan::model::{Plan, Refusal, ReleasePin};
@@ -39,6 +40,8 @@ pub(crate) enum Need {
     PastChanges(Option<Version>),
     /// A proof that this member can be the survivor of a recovery.
     Proof(MemberName, Proof),
+    /// How far the database of this member has got, which does not respond.
+    DatabasePosition(MemberName),
     /// What the host has where the member's data is to move.
     Target(MemberName, TargetQuery),
 }
@@ -112,6 +115,8 @@ pub(crate) struct Gathered {
     /// What the `client_urls` hooks have last heard, if a run owes them a call.
     pub owed_client_urls: Option<BTreeSet<String>>,
     pub verdicts: BTreeMap<MemberName, ProofVerdict>,
+    /// It lacks the databases that could not be read.
+    pub database_positions: BTreeMap<MemberName, DatabasePosition>,
     pub watchers: Watchers,
 }
 

@@ -19,12 +19,8 @@ use crate::units::MemberName;
 
 pub(crate) type ClientUrls = BTreeSet<String>;
 
-/// A copy often has the spec of its source, whose clients must stay where they are.
-fn hooks<'a>(input: &Input<'a>) -> Vec<&'a Hook> {
-    if input.inventory.own_record().is_some_and(|record| record.is_copy()) {
-        return Vec::new();
-    }
-    input.cluster.hooks.iter().filter(|hook| hook.point == HookPoint::ClientUrls).collect()
+fn hooks(input: &Input<'_>) -> Vec<Hook> {
+    input.hooks().into_iter().filter(|hook| hook.point == HookPoint::ClientUrls).collect()
 }
 
 pub(crate) fn has_hooks(input: &Input<'_>) -> bool {
@@ -149,11 +145,7 @@ pub(crate) fn affects_clients(step: &Step) -> bool {
 }
 
 fn call(input: &Input<'_>, member: &MemberName, change: &ClientUrlChange) -> Action {
-    let call = |hook: &Hook| HookCall {
-        hook: hook.clone(),
-        operation: RollingOperation::Urls,
-        client_urls: Some(Box::new(change.clone())),
-    };
+    let call = |hook| HookCall { hook, operation: RollingOperation::Urls, client_urls: Some(Box::new(change.clone())) };
     Action::notify_clients(member, hooks(input).into_iter().map(call).collect())
 }
 

@@ -5,8 +5,13 @@ use std::collections::BTreeSet;
 use crate::plan::base::findings::Findings;
 use crate::plan::model::{Action, HookCall, MemberAction, Operation, Plan, PlanKind, Refusal, Step};
 use crate::plan::rules::PlanRule;
-use crate::spec::hooks::{Hook, HookPoint, RollingOperation};
+use crate::spec::hooks::{Hook, HookPoint, RollingOperation, in_effect};
 use crate::units::{MemberName, Problem};
+
+/// Returns the declared hooks that the plan's cluster runs.
+pub(crate) fn of_plan(plan: &Plan) -> Vec<Hook> {
+    in_effect(&plan.declared.hooks, plan.is_for_copy)
+}
 
 /// Adds the hooks to a plan. The caller leaves out repairs, which a failing hook must not prevent. One repair looks like routine
 /// work, and is recognized here: making room in a cluster that rejects writes.
@@ -15,7 +20,7 @@ pub(in crate::plan) fn attach(plan: &mut Plan) {
         return;
     }
     let kind = plan.kind();
-    let hooks = &plan.declared.hooks;
+    let hooks = &of_plan(plan);
     let later_rungs = plan.later.iter_mut().map(|later| &mut later.rung);
     for step in plan.rungs.iter_mut().chain(later_rungs).flat_map(|rung| &mut rung.steps) {
         match &mut step.action {
@@ -89,8 +94,8 @@ pub(crate) fn before_job(plan: &Plan) -> Vec<(&MemberName, HookCall)> {
     }
     let members: BTreeSet<_> =
         plan.steps().filter(|step| !only_starts(step)).flat_map(|step| step.action.members()).collect();
-    let for_member =
-        |member| calls(&plan.declared.hooks, HookPoint::BeforeJob, operation).map(move |call| (member, call));
+    let hooks = of_plan(plan);
+    let for_member = |member| calls(&hooks, HookPoint::BeforeJob, operation).map(move |call| (member, call));
     members.into_iter().flat_map(for_member).collect()
 }
 

@@ -26,7 +26,7 @@ mod packages;
 mod properties;
 mod random;
 mod readd;
-mod recover;
+pub(crate) mod recover;
 mod releases;
 mod restores;
 mod rollback;

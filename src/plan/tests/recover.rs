@@ -2,14 +2,15 @@
 
 use super::builders::*;
 use super::membership_changes::{outline, warns};
+use crate::facts::identity::{BranchBasis, DataVerdict, Identification, IdentityVerdict, KnownBackup};
 use crate::facts::inventory::NextStart;
-use crate::facts::log_end::LogEnd;
+use crate::facts::log_end::{DatabasePosition, LogEnd};
 use crate::plan::commands::recover;
 use crate::plan::commands::recover::RecoveryRequest;
 use crate::plan::model::{Plan, Refusal};
-use crate::plan::preconditions::needs::{Need, NoPlan, PlanResult, Proof, ProofVerdict};
+use crate::plan::preconditions::needs::{Gathered, Need, NoPlan, PlanResult, Proof, ProofVerdict};
 use crate::plan::testing::member_id;
-use crate::units::{ClusterId, RaftIndex};
+use crate::units::{ClusterId, Problem, RaftIndex, Revision};
 use crate::view::{Style, plan_text};
 
 const ALL_STEPS_FROM_M1: &str = "stop m1, copy m1, stop m2, stop m3, force m1, retire m2, retire m3, backup m1, create m2, join m2, create m3, join m3";
@@ -74,7 +75,8 @@ impl Situation {
 fn the_others_keep_their_data_until_the_newest_log_is_forced() {
     let plan = all_down().recovery(&with_logs(&[(1, 90), (2, 80), (3, 70)])).unwrap();
     assert_eq!(outline(&plan), ALL_STEPS_FROM_M1);
-    assert_eq!(plan.finished_by(), ["recover", "-from=m1"]);
+    let finished_by = plan.finished_by();
+    assert!(finished_by[0] == "recover" && finished_by.contains(&"-from=m1".to_owned()), "{finished_by:?}");
     assert!(warns(&plan, "quorum-lost"), "starting them would lose nothing");
     let plan = all_down().recovery(&with_logs(&[(1, 80), (3, 90)])).unwrap();
     assert_eq!(plan.survivor().unwrap(), &name("m3"));
@@ -221,7 +223,7 @@ fn data_is_checked_in_place_if_a_copy_does_not_fit() {
     assert!(matches!(proof(with_free(70).decide(&request)), (_, Proof::ReadOnly(_))));
     let plan = with_free(70).recovery(&request).unwrap();
     assert_eq!(outline(&plan), ALL_STEPS_FROM_M1.replace("copy m1, ", ""));
-    assert!(warns(&plan, "disk-rollback-point") && warns(&plan, "survivor-found"));
+    assert!(asks(&plan, "survivor-not-copied") && warns(&plan, "survivor-found"));
     assert_eq!(with_free(10).not_recovered(&request), "disk-data");
 }
 
@@ -238,4 +240,87 @@ fn data_that_was_moved_aside_is_used_only_if_no_member_has_any() {
     assert_eq!(outline(&plan), "move back m3");
     assert_eq!(plan.finished_by(), ["recover", "-from=m3"]);
     assert_eq!(all_down().not_recovered(&from_m3(with_logs(&[(1, 90)]))), "survivor-found");
+}
+
+fn asks(plan: &Plan, rule: &str) -> bool {
+    plan.open_decisions().any(|note| note.rule == rule)
+}
+
+#[test]
+fn a_quorum_that_passes_its_proofs_is_a_decision() {
+    let logs = || with_logs(&[(1, 90), (2, 80), (3, 70)]);
+    let is_asked = |request: RecoveryRequest| asks(&all_down().recovery(&request).unwrap(), "quorum-has-data");
+    assert!(is_asked(logs()));
+    assert!(is_asked(RecoveryRequest { from: Some(name("m3")), ..logs() }));
+    assert!(is_asked(failing(&["m2"], logs())));
+    assert!(!is_asked(failing(&["m2", "m3"], logs())));
+    assert!(!is_asked(with_logs(&[(1, 90)])));
+    assert!(!is_asked(RecoveryRequest { forced: Some(name("m1")), ..logs() }));
+    let partitioned = healthy("3.5.37").managed().without_leader();
+    assert!(asks(&partitioned.recovery(&RecoveryRequest::default()).unwrap(), "quorum-has-data"));
+}
+
+/// The end of a change log.
+pub(crate) fn logged(revision: u64) -> KnownBackup {
+    let taken_at = crate::health::causes::tests::NOW;
+    KnownBackup {
+        id: "base".to_owned(),
+        taken_at,
+        served_until: taken_at,
+        cluster_id: cluster_id(),
+        revision: Some(Revision(revision)),
+        record: None,
+        is_moment: true,
+    }
+}
+
+fn with_store(mut situation: Situation, backups: Result<Vec<KnownBackup>, Problem>) -> Situation {
+    situation.inventory.identity = Some(Box::new(Identification {
+        record: None,
+        identity: IdentityVerdict::Own,
+        data: DataVerdict::Kept,
+        backups: Some(backups),
+        branch_basis: BranchBasis::OnlyBranch,
+        other_branches: Vec::new(),
+        rivals: Vec::new(),
+        returned: Vec::new(),
+    }));
+    situation
+}
+
+/// Returns the decision about a stopped m1 whose WAL has committed entry 90.
+fn newer_log_decision(backups: Result<Vec<KnownBackup>, Problem>, database: Option<(u64, u64)>) -> Option<String> {
+    let request = RecoveryRequest { from: Some(name("m1")), ..with_logs(&[(1, 90)]) };
+    let database = database
+        .map(|(applied, revision)| DatabasePosition { applied: RaftIndex(applied), revision: Revision(revision) });
+    let verdicts = [(name("m1"), ProofVerdict::Served)].into();
+    let (plan, _) = with_store(all_down(), backups).gathering(None, verdicts, |input, gathered| {
+        let gathered = Gathered {
+            database_positions: database.map(|position| (name("m1"), position)).into_iter().collect(),
+            controller_arch: gathered.controller_arch.clone(),
+            met: gathered.met.clone(),
+            releases: gathered.releases.clone(),
+            verdicts: gathered.verdicts.clone(),
+            ..Gathered::default()
+        };
+        recover::decide(input, &request, &gathered)
+    });
+    let plan = plan.unwrap();
+    plan.open_decisions().find(|note| note.rule == "log-is-newer").map(|note| note.paragraph().to_plain_text())
+}
+
+#[test]
+fn writes_that_only_the_store_has_are_a_decision() {
+    let log = || Ok(vec![logged(50)]);
+    assert_eq!(newer_log_decision(log(), Some((90, 50))), None);
+    let behind = newer_log_decision(log(), Some((90, 40))).unwrap();
+    assert!(behind.contains("only at revision 40") && behind.contains("restore -to-time=latest"), "{behind}");
+    assert!(newer_log_decision(log(), Some((70, 40))).unwrap().contains("between 40 and 60"));
+    assert!(newer_log_decision(log(), None).unwrap().contains("cannot be read"));
+    assert!(newer_log_decision(Err(Problem::observed("timed out")), Some((90, 50))).unwrap().contains("timed out"));
+
+    let backup = KnownBackup { is_moment: false, ..logged(50) };
+    assert!(newer_log_decision(Ok(vec![backup]), Some((90, 40))).unwrap().contains("quorate restore base"));
+    let of_another_cluster = KnownBackup { cluster_id: ClusterId(1), ..logged(50) };
+    assert_eq!(newer_log_decision(Ok(vec![of_another_cluster]), None), None);
 }

@@ -1,6 +1,7 @@
-# Removes the files of a retired copy. Arguments: LIST UNIT DATA WAL BINARY IDENTITY RUN.
+# Removes the files of a retired copy. Arguments: LIST UNIT DATA WAL BINARY IDENTITY RUN changed|unchanged.
 #
-# Its data stays where it was moved. That of the copy before it is deleted, so that a nightly drill does not fill the disk.
+# Its data stays where it was moved. That of the copy before it is deleted, so that a nightly drill does not fill the disk,
+# but only if it was unchanged. Otherwise it may have writes that no backup has.
 main() {
     uninstall all "$1" "$2" "$3" "$4"
     # Each restore has moved the empty directories of its installation aside.
@@ -9,6 +10,7 @@ main() {
     set -f
     note=$1.destroyed
     earlier=$(from_file "$note" head -n 1 2>/dev/null)
+    case $earlier in *' unchanged') earlier=${earlier% *} ;; *) earlier= ;; esac
     earlier_run=${earlier#* }
     # It becomes part of a path.
     case $earlier_run in */*) earlier= ;; esac
@@ -18,7 +20,7 @@ main() {
             delete_aside "$retired"
         done
     fi
-    [ ! -d "${note%/*}/" ] || write_marker "$note" "$6 $7"
+    [ ! -d "${note%/*}/" ] || write_marker "$note" "$6 $7 $8"
     must "removing $1" remove_file "$1"
     finish ok
 }

@@ -114,12 +114,12 @@ impl Session {
         }
         let may_be_restoring = !unseen.is_empty() || listed.iter().any(|(_, _, left)| left.kind == LeftoverKind::Note);
         let mut found = self.controller_leftovers(may_be_restoring)?;
-        found.extend(self.classify_leftovers(&live, listed, extent)?);
+        found.extend(self.classify_leftovers(&live, listed, extent).await?);
         found.order_by(|one, other| (&one.place, &one.path).cmp(&(&other.place, &other.path)));
         Ok(Cleaning { found, unseen, live, sites })
     }
 
-    fn classify_leftovers(
+    async fn classify_leftovers(
         &self,
         live: &Live,
         listed: Vec<(MemberName, String, Leftover)>,
@@ -167,7 +167,10 @@ impl Session {
             .filter(|(_, _, left)| left.kind == LeftoverKind::Note)
             .map(|(name, _, _)| name.clone())
             .collect();
+        let of_members: Vec<_> = listed.iter().map(|(member, _, left)| (member, left)).collect();
+        let sole_copies = self.find_sole_copies(live, &of_members).await?;
         let known = CleanupFacts {
+            sole_copies: &sole_copies,
             needed: &needed,
             own: &own,
             versions: &versions,

@@ -26,6 +26,7 @@ pub(crate) mod restore_keys;
 pub(super) mod rollback;
 pub(super) mod salvage;
 pub(crate) mod search_changes;
+mod sole_copies;
 pub(super) mod sources;
 pub(crate) mod state_clusters;
 pub(super) mod stored_ids;

@@ -56,12 +56,7 @@ impl Session {
         live.gathered.watchers = watchers;
         let forced = self.forced_member();
         let verdicts = BTreeMap::new();
-        // A recovery must work while the store of the backups is down.
-        let is_store_up = matches!(live.evidence.backups.made(), Some(Ok(_)));
-        let log = is_store_up.then(|| self.change_log().restorable().ok()).flatten();
-        let newest = log.and_then(|mut log| log.ranges.pop());
-        let log_end = newest.map(|range| (range.timeline.cluster_id, range.last, range.until));
-        let request = RecoveryRequest { from, lost, logs, forced, verdicts, retired, has_moved_back, log_end };
+        let request = RecoveryRequest { from, lost, logs, forced, verdicts, retired, has_moved_back };
         let plan = self.decide(&mut live, events, |input, gathered| recover::decide(input, &request, gathered)).await?;
         Box::pin(self.check_ca_of_new_members(&plan, &mut live, events)).await?;
         Ok(Planned { plan, live })

@@ -2,7 +2,7 @@
 
 use crate::diff::certificates::Observed;
 use crate::facts::inventory::Inventory;
-use crate::health::causes::Cause;
+use crate::health::causes::{self, Cause};
 use crate::plan::Input;
 use crate::plan::commands::apply::{ApplyRequest, Past};
 use crate::plan::commands::cure_trial::AdvicePlanner;
@@ -51,6 +51,19 @@ impl Session {
             certificates,
             past: &Past::default(),
         };
+        // The restore must not inherit the preconditions of the recovery.
+        self.lead_to_newer_backup(&inventory, causes);
         AdvicePlanner { input, apply, forced: self.forced_member() }.revise(causes);
+    }
+
+    /// A store that cannot be read leaves the advice as it is, and `recover` reports that.
+    pub(in crate::session) fn lead_to_newer_backup(&self, inventory: &Inventory, causes: &mut [Cause]) {
+        if !causes::suggest_recovery(causes) {
+            return;
+        }
+        let already_read = inventory.identity.as_ref().and_then(|found| found.backups.clone());
+        let backups =
+            already_read.unwrap_or_else(|| self.backups_by_name.clone().unwrap_or_default().of(&self.cluster));
+        causes::lead_to_newer_backup(inventory, &backups.unwrap_or_default(), causes);
     }
 }

@@ -42,7 +42,8 @@ impl Session {
     /// For commands that need a healthy cluster. One that repairs it knows better what stands in its own way.
     pub(in crate::session) fn with_diagnosis(&self, mut error: SessionError, live: &Live) -> SessionError {
         if let SessionError::Refused(refusals) = &mut error {
-            let causes = self.diagnose(&live.observation.inventory);
+            let mut causes = self.diagnose(&live.observation.inventory);
+            self.lead_to_newer_backup(&live.observation.inventory, &mut causes);
             advise_refusals(&causes, refusals);
         }
         error

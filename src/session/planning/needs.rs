@@ -69,6 +69,10 @@ impl Session {
                     let found = inspect_target(host, query).await.map_err(ExecuteError::from)?;
                     live.gathered.targets.insert((name.clone(), query.clone()), found);
                 }
+                Need::DatabasePosition(name) => {
+                    let position = self.database_position(live, name, events).await;
+                    live.gathered.database_positions.extend(position.map(|position| (name.clone(), position)));
+                }
                 Need::Proof(name, proof) => {
                     let verdict = self.prove(live, name, proof, events).await?;
                     live.gathered.verdicts.insert(name.clone(), verdict);

@@ -3,6 +3,7 @@
 use crate::execute::ExecuteError;
 use crate::execute::event::Event;
 use crate::execute::world::{facts_of, site};
+use crate::facts::log_end::DatabasePosition;
 use crate::host::Host;
 use crate::knowledge::fatal_message;
 use crate::observe::data_check::{self, ReadError};
@@ -52,6 +53,19 @@ impl Session {
                 }
             }
         }
+    }
+
+    /// Returns `None` after any failure, which must not prevent a recovery.
+    pub(in crate::session) async fn database_position(
+        &self,
+        live: &Live,
+        name: &MemberName,
+        events: Events<'_>,
+    ) -> Option<DatabasePosition> {
+        let host = live.hosts.get(name)?.as_ref().ok()?;
+        let data = &facts_of(&live.observation.inventory, name)?.data_dir;
+        events(Event::slow_operation(StepId(0), format!("reading the revision of {name}"), None));
+        data_check::database_position(host, data, &self.state.scratch_dir().ok()?).await
     }
 
     pub(in crate::session) fn host_and_site<'l>(&self, live: &'l Live, name: &MemberName) -> Option<(&'l Host, Site)> {

@@ -13,7 +13,7 @@ use crate::spec::source::FileId;
 use crate::spec::text;
 use crate::units::Span;
 
-const SCHEMA: Schema = Schema { attributes: &["command", "on", "timeout", "during"], blocks: &[] };
+const SCHEMA: Schema = Schema { attributes: &["command", "on", "timeout", "during", "for_copies"], blocks: &[] };
 const DEFAULT_TIMEOUT: Span = Span::from_secs(600);
 
 /// Returns the hooks in the order of the spec, which is the order in which those of one point run.
@@ -30,6 +30,7 @@ fn read(file: FileId, block: &Block, runtime: &Runtime, cx: &mut Cx) -> Option<H
     let timeout = timeout(&section, "timeout", cx).unwrap_or(DEFAULT_TIMEOUT);
     let during =
         keywords(&section, "during", &RollingOperation::ALL.map(|operation| (operation.word(), operation)), cx);
+    let for_copies = section.flag("for_copies", cx).is_some_and(|flag| flag.value);
     let point = point(&section, block, cx)?;
     let is_for_cluster = point == HookPoint::ClientUrls;
     let on = on.unwrap_or(if is_for_cluster { HookPlace::Controller } else { HookPlace::Host });
@@ -44,7 +45,7 @@ fn read(file: FileId, block: &Block, runtime: &Runtime, cx: &mut Cx) -> Option<H
     if let Some(detail) = during.iter().flatten().find_map(|operation| why_not_run(point, *operation)) {
         cx.reports.error(SpecRule::NoEffect, section.site_of_attribute("during"), "Hook would not run", detail);
     }
-    Some(Hook { point, command: command?, on, timeout, during })
+    Some(Hook { point, command: command?, on, timeout, during, for_copies })
 }
 
 fn why_not_run(point: HookPoint, operation: RollingOperation) -> Option<&'static str> {

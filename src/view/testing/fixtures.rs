@@ -211,6 +211,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         ignores_window: false,
         reboots_if_required: false,
         corrects_voters: false,
+        is_for_copy: false,
         restarts_only: Default::default(),
         hold_after: None,
         moves: Vec::new(),

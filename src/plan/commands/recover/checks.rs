@@ -24,7 +24,7 @@ use crate::units::{Fix, HIDDEN, Problem, fix, listed, quorate};
 pub struct Voters {
     /// The peer URLs of each voter, by name. They may be unknown.
     urls: BTreeMap<String, Vec<String>>,
-    quorum: usize,
+    pub quorum: usize,
 }
 
 /// Returns whether the member serves with a quorum. An alarm makes a member unhealthy without costing it its leader.
@@ -269,13 +269,14 @@ pub fn check_can_start(input: &Input<'_>, request: &RecoveryRequest, chosen: &Su
         let seen = format!("a start in {} needs {DISK_HEADROOM}, but {} are free", data.path, data.free);
         refuse(PlanRule::DiskData, seen, "free up disk space");
     } else if !chosen.has_space_for_copy() {
-        let text = format!(
+        let observed = format!(
             "no copy of {} is kept, because that needs {} next to it. If the forced start fails, its log may \
              already be rewritten",
             data.path,
             chosen.space_for_copy()
         );
-        findings.rule(PlanRule::DiskRollbackPoint).member(name).warn(text);
+        let fix = "free up disk space there, or stop the member and copy that directory elsewhere";
+        findings.rule(PlanRule::SurvivorNotCopied).member(name).warn(Problem::observed(observed).fix(fix));
     }
 }
 
@@ -308,31 +309,32 @@ pub fn warn_of_loss(
         text.push_str(&format!(" How far {} got is unknown.", listed(unread)));
     }
     findings.rule(PlanRule::RecoveryLosesWrites).warn(text.trim_end_matches('.'));
-
-    if survivors.len() >= voters.quorum && survivors.iter().any(|survivor| survivor.member.etcd().is_none()) {
-        let text = format!(
-            "a quorum of members still has its data ({}). If they can run, start them instead, which loses nothing",
-            listed(survivors.iter().map(|survivor| survivor.name().as_str()))
-        );
-        findings.rule(PlanRule::QuorumLost).warn(text);
-    }
 }
 
-/// A stopped member's revision is not known until it has replayed its WAL.
-pub fn compare_with_log(chosen: &Survivor<'_>, request: &RecoveryRequest, findings: &mut Findings) {
-    let Some((_, last, until)) = request.log_end.filter(|(cluster_id, ..)| *cluster_id == chosen.cluster_id) else {
-        return;
+/// Returns whether these members may be able to serve again as they are, which would lose nothing.
+pub fn could_form_quorum(
+    survey: &Survey<'_>,
+    request: &RecoveryRequest,
+    survivors: &[Survivor<'_>],
+    voters: &Voters,
+) -> bool {
+    // Beside a survivor that an earlier run has forced, the others would be a second cluster.
+    if request.forced.is_some() || survivors.len() < voters.quorum {
+        return false;
+    }
+    // Members that count stale voters never win an election. One that is stopped is corrected when it starts.
+    !survey.is_outvoted() || survivors.iter().any(|survivor| !survivor.member.has_process())
+}
+
+pub fn ask_about_intact_quorum(survivors: &[Survivor<'_>], findings: &mut Findings) {
+    let names = listed(survivors.iter().map(|survivor| survivor.name().as_str()));
+    let fix = if survivors.iter().all(|survivor| survivor.member.has_process()) {
+        fix!("To find out why they have no leader, run ", quorate!("status"))
+    } else {
+        fix!("To start them, which loses nothing, run ", quorate!("apply"))
     };
-    let name = chosen.name();
-    let restore = quorate!("restore", "-to-time=latest");
-    let text = match chosen.member.etcd().and_then(|etcd| etcd.revision) {
-        Some(revision) if revision >= last => return,
-        Some(revision) => format!("is newer than {name}, which is at revision {revision}. {restore} loses less"),
-        None => format!(
-            "may be newer than {name}, which does not respond. If {name} was down before then, {restore} loses less"
-        ),
-    };
-    findings.rule(PlanRule::LogIsNewer).warn(format!("the change log reaches revision {last} at {until}, and {text}"));
+    let problem = Problem::observed(format!("a quorum of members still has its data ({names})")).fix(fix);
+    findings.rule(PlanRule::QuorumHasData).warn(problem);
 }
 
 /// Warns of a declared member that is not added back, because its host cannot be reached.

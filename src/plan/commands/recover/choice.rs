@@ -78,14 +78,20 @@ pub fn choose<'a>(
     if let Some(choice) = unproven(&chosen) {
         return Some(choice);
     }
+    candidates.usable.retain(|other| other.cluster_id == chosen.cluster_id);
+    if checks::could_form_quorum(survey, request, &candidates.usable, &voters) {
+        // The user is asked only if a quorum passes its proofs. A member that fails is no longer among the usable ones.
+        if let Some(choice) = candidates.usable.iter().take(voters.quorum).find_map(unproven) {
+            return Some(choice);
+        }
+        checks::ask_about_intact_quorum(&candidates.usable, findings);
+    }
     report_proof(input, request, &chosen, findings);
     for (name, why) in candidates.objections.iter().filter(|(name, _)| candidates.is_rejected(name)) {
         findings.rule(PlanRule::SurvivorFound).member(*name).warn(format!("it is not the survivor: {why}"));
     }
-    candidates.usable.retain(|other| other.cluster_id == chosen.cluster_id);
     candidates.rejected.retain(|other| other.cluster_id == chosen.cluster_id);
     checks::warn_of_loss(&chosen, &candidates.usable, &candidates.rejected, &voters, findings);
-    checks::compare_with_log(&chosen, request, findings);
     Some(Choice::Survivor(chosen))
 }
 

@@ -5,6 +5,7 @@
 
 mod checks;
 mod choice;
+mod newer_backup;
 mod proof;
 mod steps;
 mod survivor;
@@ -30,7 +31,7 @@ use crate::plan::preconditions::data_swap;
 use crate::plan::preconditions::needs::{Gathered, Need, NoPlan, PlanResult, ProofVerdict};
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
-use crate::units::{ClusterId, MemberName, Revision, Timestamp};
+use crate::units::MemberName;
 
 /// What the user asks for, and what is known besides the inventory.
 #[derive(Debug, Clone, Default)]
@@ -49,8 +50,6 @@ pub(crate) struct RecoveryRequest {
     pub retired: BTreeMap<MemberName, String>,
     /// This command has moved data back. If that fails its proof, only the user may fall back to older data.
     pub has_moved_back: bool,
-    /// The cluster, the revision and the time at which the change log ends.
-    pub log_end: Option<(ClusterId, Revision, Timestamp)>,
 }
 
 /// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
@@ -80,7 +79,10 @@ fn decide_in_place(input: &Input<'_>, request: &RecoveryRequest, gathered: &Gath
         Some(etcd) => (etcd.clone(), None),
         None => match choice::choose(input, &survey, request, &mut findings) {
             _ if !findings.refusals.is_empty() => return Err(findings.refusals.into()),
-            Some(Choice::Survivor(survivor)) => (survivor.alone(input.cluster), Some(survivor)),
+            Some(Choice::Survivor(survivor)) => {
+                newer_backup::compare(input, &survivor, gathered, &mut findings)?;
+                (survivor.alone(input.cluster), Some(survivor))
+            }
             Some(Choice::Unproven(name, proof)) => return Err(NoPlan::Needs(vec![Need::Proof(name, proof)])),
             Some(Choice::Retired(name, run)) => return Ok(plan_move_back(input, &survey, &name, &run)),
             None => return Err(findings.refusals.into()),

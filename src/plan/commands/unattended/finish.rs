@@ -11,7 +11,6 @@ use crate::plan::preconditions::needs::{Gathered, PlanResult};
 use crate::plan::steps::hooks;
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
 use crate::spec::hooks::HookPoint;
-use crate::spec::model::Cluster;
 
 /// The agenda has made sure that no member is stopped, unless one of these turns has stopped it.
 pub(crate) fn decide(input: &Input<'_>, turns: &[&OwedTurn], gathered: &Gathered) -> PlanResult {
@@ -29,7 +28,7 @@ pub(crate) fn decide(input: &Input<'_>, turns: &[&OwedTurn], gathered: &Gathered
         _ => maintenance::without_hooks(input, Job::Restart, gathered)?,
     };
     if let Some(rung) = plan.rungs.last_mut() {
-        rung.steps.extend(turns.iter().map(|turn| end_turn(input.cluster, turn)));
+        rung.steps.extend(turns.iter().map(|turn| end_turn(input, turn)));
     }
     edit_steps(&mut plan, |step| match &step.action {
         Action::Member(action) => action.only_starts(),
@@ -39,8 +38,10 @@ pub(crate) fn decide(input: &Input<'_>, turns: &[&OwedTurn], gathered: &Gathered
     Ok(plan)
 }
 
-fn end_turn(cluster: &Cluster, turn: &OwedTurn) -> Step {
-    let calls = turn.hooks.iter().flat_map(|operation| hooks::calls(&cluster.hooks, HookPoint::AfterStart, *operation));
+fn end_turn(input: &Input<'_>, turn: &OwedTurn) -> Step {
+    let cluster = input.cluster;
+    let hooks = input.hooks();
+    let calls = turn.hooks.iter().flat_map(|operation| hooks::calls(&hooks, HookPoint::AfterStart, *operation));
     let action = Action::EndTurn { member: turn.member.clone(), hooks: calls.collect() };
     let members = cluster.members.iter().map(|member| member.name.clone()).collect();
     let within = cluster.rollout.catch_up_timeout;

@@ -10,6 +10,7 @@ use crate::plan::changes::membership::RunOutcome;
 use crate::plan::commands::unattended::{Chore, MAX_REPLACEMENTS, Owed, OwedTurn};
 use crate::plan::model::{Action, PlanKind, Step};
 use crate::plan::steps::clients::{ClientUrls, affects_clients};
+use crate::plan::steps::hooks;
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::session::base::locks::run_under_way;
@@ -168,8 +169,7 @@ impl Ledger {
         if is_finished {
             // The spec may have other hooks by now, as after the broken one was corrected.
             let has_run_hooks_of = |operation| {
-                let mut declared = run.plan.declared.hooks.iter();
-                declared.all(|hook| {
+                hooks::of_plan(&run.plan).iter().all(|hook| {
                     let is_owed = hook.point == HookPoint::AfterStart && hook.runs_during(operation);
                     !is_owed || last_hooks.iter().any(|call| call.hook == *hook)
                 })

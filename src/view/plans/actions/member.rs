@@ -144,11 +144,13 @@ pub(super) fn install(action: &InstallAction) -> Description {
     let InstallAction { member, files, reissued, removes, .. } = action;
     if *removes {
         return Description {
-            summary: format!("delete the files that were installed for {member}, and the data of the previous copy"),
+            summary: format!(
+                "delete the files that were installed for {member}, and any unchanged data of the previous copy"
+            ),
             headline: format!("{member}: the files that were installed for the copy"),
             details: vec![(
                 "deletes",
-                "those files, and the data that the previous copy has left on the host".to_owned(),
+                "those files, and the data of the previous copy if nothing was written to it".to_owned(),
             )],
             marker: Some(Marker::Removes),
             ..Description::titled("remove", member.to_string())

@@ -61,7 +61,7 @@ at prod run_expect 0 quorate status
 refuses backup-of-another-cluster restore -auto-approve "$backup"
 rm -r "$SPEC/.quorate"
 run_expect 0 quorate destroy -auto-approve
-assert_eq "$(find "$SPEC/members" -name db | wc -l)" 1 "databases that two drills have left"
+assert_eq "$(find "$SPEC/members" -name db | wc -l)" 2 "databases of the two drills, which both have writes of their own"
 
 log "a copy under another name, while the source is down"
 at prod stop_manually m1

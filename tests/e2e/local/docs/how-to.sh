@@ -19,7 +19,8 @@ EDIT=$SPEC/unapplied.auto.hclvars
 mkdir "$WORK/bin"
 cat >"$WORK/bin/quorate" <<WRAPPER
 #!/usr/bin/env bash
-case "\$*" in destroy | recover\ * | restart* | defrag* | apply | apply\ -replace=* | rollback | restore\ *) exec "$QUORATE" "\$@" -auto-approve ;; esac
+[[ \$1 != recover ]] || set -- "\$@" -accept=revisions-go-back
+case "\$*" in destroy | recover\ -lost* | restart* | defrag* | apply | apply\ -replace=* | rollback | restore\ *) exec "$QUORATE" "\$@" -auto-approve ;; esac
 exec "$QUORATE" "\$@"
 WRAPPER
 chmod +x "$WORK/bin/quorate"
@@ -96,8 +97,8 @@ for member in m2 m3; do
   stop_manually "$member"
   rm -r "$SPEC/members/$member/data/member"
 done
-# Whether a bump is offered depends on the survivor's raft snapshot.
-run_shown recover 1 "quorate recover" "$UNMARKED_STEPS" '/^Warning: watchers/,+1'
+# Whether the revision can be bumped depends on the survivor's raft snapshot.
+run_shown recover 1 "quorate recover" "$UNMARKED_STEPS" '/^Accepted:/,/^$/'
 assert_contains "$ERR" "requires approval"
 # Test restores are slow, so the commands before the upgrade do without.
 set_variable verify '"hash"'

@@ -58,7 +58,7 @@ stop_manually m3
 wait_for 30 "a write without m3" ctl m1 put /newest yes
 log_reaches "$(revision)" 2
 lose_data m1 m2
-run_expect 1 quorate recover
-assert_contains "$OUT" "log-is-newer"
+run_expect 1 quorate recover -auto-approve
+assert_contains "$ERR" "-accept=log-is-newer"
 run_expect 0 quorate restore -to-time=latest "-age-key=$WORK/key" -auto-approve
 assert_eq "$(ctl m3 get /newest --print-value-only) $(ctl m3 user list)" "yes app" "the key and the user"

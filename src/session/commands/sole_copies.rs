@@ -1,0 +1,60 @@
+//! Finds the leftovers that may have the only copy of some writes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::erased::join_all;
+use crate::observe::wal::read_aside;
+use crate::plan::commands::sole_copies::{BackupEnd, DataReplacement, ReplacedData, replaced_by, sole_copies};
+use crate::plan::model::Kind;
+use crate::runtime::Leftover;
+use crate::session::base::context::Session;
+use crate::session::base::error::SessionError;
+use crate::session::observation::observe::Live;
+use crate::session::stored::records::{changing_runs, has_succeeded, kept_backups};
+use crate::state::StoredRun;
+use crate::units::MemberName;
+
+impl Session {
+    /// Returns the paths of those leftovers.
+    pub(super) async fn find_sole_copies(
+        &self,
+        live: &Live,
+        leftovers: &[(&MemberName, &Leftover)],
+    ) -> Result<BTreeSet<String>, SessionError> {
+        let runs = self.data_replacements()?;
+        let each = leftovers.iter().map(async |&(member, leftover)| {
+            let run = replaced_by(leftover, &runs)?;
+            let host = live.hosts.get(member)?.as_ref().ok()?;
+            Some(ReplacedData { run, member, path: &leftover.path, data: read_aside(host, &leftover.path).await })
+        });
+        let found: Vec<ReplacedData<'_>> = join_all(each).await.into_iter().flatten().collect();
+        Ok(sole_copies(&found, &runs))
+    }
+
+    /// Returns the runs that have replaced the cluster's data, by their IDs. An unreadable run may be one of them.
+    fn data_replacements(&self) -> Result<BTreeMap<String, DataReplacement>, SessionError> {
+        let newest_first: Vec<_> = changing_runs(&self.state, &self.cluster.name)?.collect();
+        let mut replacements = BTreeMap::new();
+        let mut is_recovery_unfinished = false;
+        for (id, run) in newest_first.into_iter().rev() {
+            let Some((run, plan)) = run.as_ref().ok().and_then(|run| Some((run, run.plan.as_ref().ok()?))) else {
+                replacements.insert(id, DataReplacement::AfterBackups(Vec::new()));
+                continue;
+            };
+            if let Some(replacement) = DataReplacement::of_run(plan, is_recovery_unfinished, || backup_ends(run)) {
+                replacements.insert(id, replacement);
+            }
+            if plan.kind().changes_members() && has_succeeded(run) {
+                is_recovery_unfinished = false;
+            } else if plan.kind == Kind::Recover {
+                is_recovery_unfinished = true;
+            }
+        }
+        Ok(replacements)
+    }
+}
+
+fn backup_ends(run: &StoredRun) -> Vec<BackupEnd> {
+    let manifests = kept_backups(run).into_iter().map(|backup| backup.manifest);
+    manifests.map(|manifest| BackupEnd { cluster_id: manifest.cluster_id, index: manifest.raft_index }).collect()
+}
