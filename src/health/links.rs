@@ -70,6 +70,15 @@ fn active_peers_of(etcd: &EtcdFacts) -> Option<&BTreeSet<crate::units::MemberId>
     etcd.metrics.as_ref()?.active_peers.get(&etcd.member_id)
 }
 
+/// Whether each member reports a connection to every other. Where names resolve only inside containers, that is all there is.
+pub(crate) fn are_reported(survey: &Survey<'_>) -> bool {
+    let reports_all = |etcd: &EtcdFacts| {
+        let mut others = etcd.members.iter().filter(|entry| entry.id != etcd.member_id);
+        others.all(|other| active_peers_of(etcd).is_some_and(|peers| peers.contains(&other.id)))
+    };
+    survey.serving().all(|(_, etcd)| reports_all(etcd))
+}
+
 /// Whether both report that they have no connection to the other.
 pub(crate) fn are_disconnected(own: &EtcdFacts, its: &EtcdFacts) -> bool {
     active_peers_of(own).is_some_and(|peers| !peers.contains(&its.member_id))

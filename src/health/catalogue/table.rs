@@ -786,10 +786,10 @@ catalogue! {
         "`maintain` replaces a member only if the others are healthy, hold the same data, and match the spec.",
         "Without a person, nothing may be rebuilt from doubtful data, and no edit of the spec may be applied.",
         ["Check ", quorate!("status"), ", then run ", quorate!("apply", "-replace=NAME"), "."];
-    UnattendedWarning: "unattended-warning", plan Check,
-        "A plan of `maintain` has no warning that calls for a decision.",
-        "Nobody reads the warnings of an unattended run.",
-        "Remove the cause of the warning, or do the job yourself with its own command.";
+    QuorumUnproved: "quorum-unproved", plan Decision,
+        "Before a member is stopped, the links between the others or the voters that they count cannot be checked.",
+        "If a link is broken or a voter is stale, the others have no quorum until the member is back.",
+        "Remove the cause that the decision names, such as a host without bash.";
     VetoHookWorks: "veto-hook-works", plan Check,
         "Each `before_job` hook exits in time, with 0 or 1.",
         "A hook that cannot answer may have had a reason to veto the job.",

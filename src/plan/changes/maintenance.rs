@@ -159,7 +159,7 @@ fn pass(input: &Input<'_>, survey: &Survey<'_>, job: Job<'_>, mut findings: Find
     } else {
         quorum::check(input, survey, &path, &mut findings);
         if !path.left.is_empty() {
-            health::check_links(survey, &mut findings);
+            health::check_quorum_after_stop(survey, knowledge, &mut findings);
         }
         backup::check(cluster, survey, knowledge, &mut findings);
         if let Some(action) = backup::action(cluster, survey, knowledge, &path.to) {

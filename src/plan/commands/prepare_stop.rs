@@ -47,7 +47,7 @@ pub(crate) fn decide(input: &Input<'_>, name: &MemberName) -> Result<StopConditi
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
     health::check(cluster, &survey, knowledge, &mut findings);
-    health::check_links(&survey, &mut findings);
+    health::check_quorum_after_stop(&survey, knowledge, &mut findings);
     safe_start::check(&survey, &mut findings);
     if let Some(member) = survey.member(name) {
         restart::check_volume(member, &mut findings);

@@ -49,7 +49,7 @@ pub(in crate::plan) fn run_preflight_checks(
     quorum::check(input, survey, path, findings);
     // Starting a stopped member can only help.
     if path.left.iter().filter_map(|name| survey.member(name)).any(SurveyedMember::has_process) {
-        health::check_links(survey, findings);
+        health::check_quorum_after_stop(survey, input.knowledge, findings);
     }
     if !path.left.is_empty() {
         backup::check(input.cluster, survey, input.knowledge, findings);

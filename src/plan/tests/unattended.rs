@@ -7,10 +7,8 @@ use crate::facts::boot::{BootFacts, BootObstacle};
 use crate::facts::holds::{Hold, Reservation};
 use crate::plan::changes::membership::RunOutcome;
 use crate::plan::commands::unattended::{
-    self, Agenda, Cadence, Chore, Fault, FaultKind, Hindrance, Owed, OwedTurn, RecentRun, refuse_unread,
+    self, Agenda, Cadence, Chore, Fault, FaultKind, Hindrance, Owed, OwedTurn, RecentRun,
 };
-use crate::plan::model::Note;
-use crate::plan::rules::PlanRule;
 use crate::plan::testing::name;
 use crate::spec::hooks::RollingOperation;
 use crate::spec::maintenance::{Maintenance, Window};
@@ -193,19 +191,4 @@ fn a_hold_keeps_back_the_members_that_it_covers() {
     assert_eq!(Case { holds: vec![Hold::Reservation(reservation)], ..Case::healthy() }.due(), "");
     let paused_damage = Case { holds: file(), ..Case::down("m2", FaultKind::Damaged) };
     assert_eq!((paused_damage.due().as_str(), paused_damage.agenda().hindrances.len()), ("", 1));
-}
-
-#[test]
-fn a_warning_passes_unattended_only_if_it_is_listed() {
-    let with_warning = |warning| {
-        let plan = crate::plan::model::Plan { warnings: vec![warning], ..crate::view::testing::fixtures::upgrade() };
-        refuse_unread(&plan).is_ok()
-    };
-    assert!(with_warning(Note::of(PlanRule::OddVoters, "")));
-    assert!(!with_warning(Note::of(PlanRule::NextStart, "")));
-    assert!(!with_warning(Note {
-        rule: crate::units::RuleId::named("of-a-later-release"),
-        ..Note::of(PlanRule::OddVoters, "")
-    }));
-    assert!(with_warning(Note { member: Some(name("untouched")), ..Note::of(PlanRule::NextStart, "") }));
 }

@@ -81,7 +81,7 @@ pub fn check(
         return;
     }
     health::check(cluster, kept, knowledge, findings);
-    health::check_links(kept, findings);
+    health::check_quorum_after_stop(kept, knowledge, findings);
     allow_full_database(kept, knowledge, findings);
     for member in kept.stopped() {
         let name = &member.view.name;

@@ -8,7 +8,6 @@ mod owed;
 mod repair;
 mod routine;
 mod situation;
-mod warnings;
 
 use std::time::Duration;
 
@@ -20,7 +19,6 @@ pub(crate) use owed::{Owed, OwedTurn};
 pub(crate) use repair::decide as decide_replacement;
 use serde::{Deserialize, Serialize};
 pub(crate) use situation::{Cadence, Fault, FaultKind, Situation};
-pub(crate) use warnings::{doubt_about_next_start, refuse_unread};
 
 use crate::diff::certificates::Observed;
 use crate::plan::base::draft::edit_steps;

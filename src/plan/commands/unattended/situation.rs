@@ -1,6 +1,7 @@
 //! What `maintain` knows of a cluster when it decides what is due.
 
-use super::{Chore, Dispute, Hindrance, Owed, RecentRun, doubt_about_next_start};
+use super::{Chore, Dispute, Hindrance, Owed, RecentRun};
+use crate::plan::preconditions::checks::restart::doubt_about_next_start;
 use crate::diff::certificates::Observed;
 use crate::facts::holds::Hold;
 use crate::facts::inventory::Inventory;

@@ -61,14 +61,6 @@ fn check_raft_voters(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut 
     let expected = "raft must count the voters of the member list, or stopping one member may halt all writes";
     for member in &survey.members {
         match raft_voters::as_listed(survey, member, knowledge) {
-            Err(health::NotMade::Unknown(why))
-                if member.etcd().is_some() && member.view.access() != MemberAccess::EtcdApi =>
-            {
-                findings
-                    .rule(PlanRule::RaftVoters)
-                    .member(member.view)
-                    .warn(format!("raft's voters are unknown: {why}"));
-            }
             // Starting it can only help. A plan that corrects it says so.
             Ok(_) if !member.has_process() => {}
             judged => {
@@ -241,12 +233,20 @@ fn healthy(survey: &Survey<'_>, findings: &mut Findings) {
 }
 
 /// For a plan that stops or removes a member.
-pub fn check_links(survey: &Survey<'_>, findings: &mut Findings) {
+pub fn check_quorum_after_stop(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+    for member in survey.members.iter().filter(|member| member.etcd().is_some()) {
+        if let Err(health::NotMade::Unknown(why)) = raft_voters::as_listed(survey, member, knowledge)
+            && member.view.access() != MemberAccess::EtcdApi
+        {
+            findings.rule(PlanRule::QuorumUnproved).warn(format!("the voters of {} are unknown: {why}", member.view.name));
+        }
+    }
     let judged = links::connected(survey);
     if let Err(health::NotMade::Unknown(why)) = &judged
         && survey.members.iter().all(|member| member.etcd().is_some())
     {
-        findings.rule(PlanRule::PeerLinks).warn(why.as_str());
+        let rule = if links::are_reported(survey) { PlanRule::PeerLinks } else { PlanRule::QuorumUnproved };
+findings.rule(rule).warn(why.as_str());
     }
     let expected = "all voters must be connected before one is stopped, or the others may have no quorum";
     findings.require(PlanRule::PeerLinks, None, judged, expected);

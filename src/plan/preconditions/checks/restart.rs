@@ -23,6 +23,13 @@ pub fn check(member: &SurveyedMember<'_>, findings: &mut Findings) {
     }
 }
 
+/// Returns why the member's next start would differ from its last one, or why that cannot be ruled out.
+pub(crate) fn doubt_about_next_start(member: &SurveyedMember<'_>) -> Option<String> {
+    let mut findings = Findings::default();
+    check(member, &mut findings);
+    findings.warnings.into_iter().next().map(|warning| warning.observed)
+}
+
 pub(in crate::plan) fn check_volume(member: &SurveyedMember<'_>, findings: &mut Findings) {
     if let Some(problem) = missing_volume(member.view) {
         findings.rule(PlanRule::ContainerReplaceable).member(member.view).refuse(problem);

@@ -23,7 +23,7 @@ use crate::session::planning::plan::Planned;
 use crate::spec::maintenance::Maintenance;
 use crate::spec::model::Toggle;
 use crate::state::MaintenanceRecord;
-use crate::units::Timestamp;
+use crate::units::{Invocation, Timestamp};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MaintenanceCheck {
@@ -80,7 +80,8 @@ impl Session {
         plan.is_unattended = true;
         plan.ignores_window =
             due.is_some_and(|due| due.is_urgent) && plan.steps().all(|step| step.action.disrupts().is_none());
-        unattended::refuse_unread(&plan).map_err(SessionError::Refused)?;
+        // Nobody is there to decide, so the job is left to its own command.
+        plan.require_decided(|| Invocation::new(plan.done_by())).map_err(SessionError::Refused)?;
         Ok((Some(Planned { plan: self.with_adjusted_estimates(plan), live }), agenda))
     }
 
