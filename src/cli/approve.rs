@@ -147,7 +147,13 @@ pub(super) fn ask(
     let cluster = plan.cluster.as_str();
     let screen = &context.screen;
     let guard = exit_on_interrupt(command, screen);
-    ask_for_decisions(plan, command, screen)?;
+    ask_for_decisions(plan, command, screen).map_err(|mut failure| {
+        if let Failure::Ruled(problem) = &mut failure {
+            let accepting = request.accepting(plan.open_rules(), context, sensitive).invocation();
+            problem.fixes = vec![fix!("to accept a decision, type its name. To accept all of this plan, run ", accepting)];
+        }
+        failure
+    })?;
     let asked = if plan.kind().ends_cluster() {
         let what = "Quorate will stop all of its members for good, and move their data aside.";
         confirm_with(&format!("Do you really want to destroy cluster \"{cluster}\"?"), what, cluster, command, screen)

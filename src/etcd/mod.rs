@@ -86,7 +86,7 @@ pub use login::Login;
 pub(crate) use members::MemberRequest;
 pub(crate) use metrics::Metrics;
 pub(crate) use pb::KeyValue as Record;
-pub(crate) use snapshot_db::{KeyScan, SnapshotDb};
+pub(crate) use snapshot_db::{KeyScan, SnapshotDb, SnapshotRevisions};
 pub use types::{Alarm, HashKv, ListedMember};
 pub use v2tree::{V2Key, V2Tree};
 pub(crate) use watch::{KeyChange, MAX_REVISION_SIZE, MAX_WATCHED_BACKLOG, Transaction, Watch, WatchEnd, Watched};

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 
 use crate::backup::ExamineBy;
 use crate::backup::{Assembled, BackupFile, Examined, ExaminedV3, Packed, Progress};
-use crate::etcd::EtcdError;
+use crate::etcd::{EtcdError, SnapshotRevisions};
 use crate::execute::ExecuteError;
 use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, VerifiedBackup};
 use crate::journal::Detail;
@@ -136,6 +136,11 @@ impl Backups for SimBackups<'_> {
         let examined =
             self.examined.as_ref().ok_or_else(|| ExecuteError::NoBackup { wanted: id.to_owned(), opened: None })?;
         Ok(OpenBackup { snapshot: examined.v3.as_ref().map(|_| &self.file), trailer: None, examined })
+    }
+
+    async fn revisions(&self, id: &str) -> Result<Option<SnapshotRevisions>, ExecuteError> {
+        let v3 = self.opened(id)?.examined.v3.as_ref();
+        Ok(v3.map(|v3| SnapshotRevisions { current: v3.revision, last_record: v3.revision }))
     }
 
     async fn verify_opened(&self, id: &str) -> Result<(), ExecuteError> {

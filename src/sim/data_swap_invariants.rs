@@ -163,7 +163,9 @@ impl Sim {
                 Some((newest.data.commit, applied.revision, applied.digest))
             }
             ReplacementKind::Readd => None,
-            ReplacementKind::Restore => self.saved.map(|saved| (1, saved.revision, saved.digest)),
+            ReplacementKind::Restore => {
+                self.saved.map(|saved| (1, saved.revision + note.bump_revision.unwrap_or(0), saved.digest))
+            }
         }
     }
 

@@ -402,8 +402,13 @@ impl EtcdAdmin for SimMember<'_> {
         Ok(key_digest(revision.0, self.digest_of_writes("Range", revision).await?))
     }
 
-    async fn count_keys_at(&self, _revision: Revision) -> Result<u64, EtcdError> {
-        self.unmodeled("count keys at a revision")
+    async fn count_keys_at(&self, revision: Revision) -> Result<u64, EtcdError> {
+        let no = self.no;
+        let oldest = self.request("Range", |run| Some(run.sim.world.members[no].data.log[0].revision)).await?;
+        if revision.0 < oldest {
+            return Err(EtcdError::Compacted { endpoint: no.to_string(), request: "Range".to_owned(), revision });
+        }
+        Ok(revision.0)
     }
 
     async fn v2_tree(&self, consistency: Consistency) -> Result<V2Tree, EtcdError> {

@@ -13,7 +13,7 @@ use crate::plan::model::Action;
 use crate::runtime::restart_timer::{TimerOrder, TimerState};
 use crate::runtime::{
     Aside, CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, Listener, MemberHost, PortState,
-    RaftSnapshot, Refusal, Replaced, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy,
+    RaftSnapshot, Refusal, Replaced, RestoreFrom, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy,
     StagedRestore, Trial, TrialOutcome, TrialProgram,
 };
 use crate::sim::bridge::{ActiveRun, SimMember};
@@ -288,6 +288,10 @@ impl MemberHost for SimMember<'_> {
     ) -> Result<StagedRestore, RuntimeError> {
         let no = self.no;
         let id = request.id;
+        let bump = match request.from {
+RestoreFrom::Snapshot { bump_revision, .. } => bump_revision.unwrap_or(0),
+RestoreFrom::DataDir => 0,
+};
         self.command("restore", |run| {
             let Some(Action::LayRestored(action)) = run.effect.as_ref().map(|(step, _)| &step.action) else {
                 return Err(Refusal::Failed);
@@ -302,6 +306,7 @@ impl MemberHost for SimMember<'_> {
             } else {
                 return Err(Refusal::Missing);
             };
+            data.log[0].revision += bump;
             if no == 0 && sim.mutated(Mutation::RestoresAnother) {
                 data.log[0].digest ^= 1;
             }

@@ -173,7 +173,9 @@ fn every_example_is_valid_and_formatted() {
     for entry in std::fs::read_dir(&examples).unwrap() {
         let entry = entry.unwrap();
         let chdir = format!("-chdir={}", entry.path().display());
-        let output = run(&dir, &[&chdir, "validate"]);
+        // An example must not have a key, because whoever copies it could not read their backups.
+        let key = "age1g4hzlj454gmuuadq800sk8ugpx04lc0x7a8pszjrnq7u5a872cyqdg0cca";
+        let output = quorate(&dir).args([&chdir, "validate"]).env("QUORATE_VAR_backup_key", key).output().unwrap();
         assert_code(&output, 0);
         assert_eq!(stdout(&output), "The spec is valid.\n", "{chdir}");
         assert!(stderr(&output).is_empty(), "{chdir}: {}", stderr(&output));

@@ -40,14 +40,18 @@ endpoint() { echo "http://127.0.0.1:$(sed -n "s/^ports = .*$1_client = \([0-9]*\
 # "$QUORATE" itself.
 quorate() {
   local command
-  with_verbose "$1"
+  with_options "$1"
   "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" "${command[@]}" "${@:2}"
 }
-# with_verbose COMMAND: sets the caller's array `command`.
-with_verbose() {
+# with_options COMMAND: sets the caller's array `command`.
+with_options() {
   command=("$1")
   case $1 in recover | restart | defrag | plan | apply | show | rollback | restore | status) command+=(-verbose) ;; esac
+  case $1 in recover | rollback | restore) command+=("${ACCEPTED[@]}") ;; esac
 }
+# accept RULE...: from now on, the commands that take data back accept these decisions, and no others.
+ACCEPTED=()
+accept() { ACCEPTED=("${@/#/-accept=}"); }
 
 # bad_release DIR DEFINE...: creates a release directory whose etcd 3.2.32 is built from bad_etcd.c, next to a good
 # 3.1.20. BAD_VERSION and BAD_BESIDE override these two versions. BAD_REAL is the path of the real binary, if it runs on
@@ -215,7 +219,7 @@ processes_watched() { (($(grep -c '^-- all processes' "$1") > 20)) || fail "too 
 in_background() {
   local before command
   before=$(journals)
-  with_verbose "$1"
+  with_options "$1"
   # Background jobs ignore SIGINT, so restore the default that an interactive run has.
   "${IN_NET[@]}" env --default-signal=INT,HUP,TERM "$QUORATE" -chdir="$SPEC" "${command[@]}" "${@:2}" >"$WORK/run" 2>&1 </dev/null &
   RUN=$!

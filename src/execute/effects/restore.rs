@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::backup::{Assembled, BackupError, BackupFile, ExamineBy, ExaminedV3, v2_compare};
+use crate::backup::{Assembled, BackupFile, ExamineBy, ExaminedV3, v2_compare};
 use crate::erased::join_all;
 use crate::etcd::snapshot::read_trailer;
-use crate::etcd::{Consistency, EtcdAdmin, EtcdError, KeyDigest, SnapshotDb};
+use crate::etcd::{Consistency, EtcdAdmin, EtcdError, KeyDigest};
 use crate::execute::effects::take_backup::EarlyBackup;
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::interfaces::environment::OpenBackup;
@@ -16,7 +16,7 @@ use crate::host::TRANSFER_STALL;
 use crate::journal::{Detail, EffectResult, KeysCompared};
 use crate::knowledge::RestoreMeans;
 use crate::plan::base::layout;
-use crate::plan::model::{Action, Plan, RestoreAction, RestoreMember, RestoreSource, Step};
+use crate::plan::model::{Plan, RestoreAction, RestoreMember, RestoreSource, Step};
 use crate::plan::preconditions::data_swap::offer_of_undo;
 use crate::runtime::{Identity, RestoreFrom, RestoreRequest, Site, StagedRestore};
 use crate::spec::model::Verify;
@@ -83,7 +83,7 @@ async fn carry_and_stage(
     };
     let peers: Vec<(MemberName, Vec<String>)> =
         action.members.iter().map(|(name, member)| (name.clone(), member.peer_urls.clone())).collect();
-    let bump = bump(performer, restore).await?;
+    let bump = bump(performer).await?;
     let bumped_to = bump.as_ref().map(|bump| bump.target);
     let bump_revision = bump.map(|bump| bump.argument);
     let stager = Stager { performer, step, action, restore, set: set.as_deref(), peers: &peers, bump_revision };
@@ -126,11 +126,10 @@ struct Bump {
     argument: u64,
 }
 
-async fn bump(performer: &Performer<'_>, restore: OpenBackup<'_>) -> Result<Option<Bump>, ExecuteError> {
-    let amount = performer.plan.restored_from().and_then(|backup| backup.bump_revision);
-    let (Some(amount), Some(snapshot)) = (amount, restore.snapshot) else { return Ok(None) };
-    let revisions = SnapshotDb::read(&snapshot.path, SnapshotDb::revisions).await;
-    let revisions = revisions.map_err(|error| BackupError::not_a_snapshot(&snapshot.path, &error))?;
+async fn bump(performer: &Performer<'_>) -> Result<Option<Bump>, ExecuteError> {
+    let Some(backup) = performer.plan.restored_from() else { return Ok(None) };
+    let Some(amount) = backup.bump_revision else { return Ok(None) };
+    let Some(revisions) = performer.world.backups.revisions(&backup.id).await? else { return Ok(None) };
     let target = Revision(revisions.current.0.saturating_add(amount));
     Ok(Some(Bump { target, argument: target.0 - revisions.last_record.0 }))
 }
@@ -214,7 +213,7 @@ pub async fn compare(performer: &Performer<'_>, backup: &RestoreSource) -> Perfo
     let restore = performer.world.backups.opened(&backup.id)?;
     let mut examined = restore.examined.clone();
     let bumped = match performer.bumped_to {
-        None => bump(performer, restore).await?.map(|bump| bump.target),
+        None => bump(performer).await?.map(|bump| bump.target),
         known => known,
     };
     let clients = performer.world.clients();
@@ -273,11 +272,9 @@ pub async fn compare(performer: &Performer<'_>, backup: &RestoreSource) -> Perfo
 }
 
 /// A member's own data has the backup's keys at the backup's revision too, so only its ID shows that it serves the restored data.
-/// A restore gives the members new IDs, except perhaps the one that an assembly has started from.
 async fn find_former_member(performer: &Performer<'_>) -> Result<Option<String>, ExecuteError> {
     let Some(host_work) = performer.world.host_work else { return Ok(None) };
-    let may_keep_id = first_assembled_member(performer.plan);
-    for name in performer.world.members.keys().filter(|name| Some(*name) != may_keep_id) {
+    for name in performer.world.members.keys() {
         let id = match host_work.served_id(name).await {
             // The comparison of the keys reports that.
             Err(ExecuteError::Etcd(EtcdError::Denied { .. })) => continue,
@@ -288,14 +285,6 @@ async fn find_former_member(performer: &Performer<'_>) -> Result<Option<String>,
         }
     }
     Ok(None)
-}
-
-/// Returns the member that starts from a v2 backup. On 3.5, it keeps the ID of the member that was backed up.
-fn first_assembled_member(plan: &Plan) -> Option<&MemberName> {
-    plan.steps().find_map(|step| match &step.action {
-        Action::LayRestored(action) if action.means == RestoreMeans::ForceNewCluster => action.members.keys().next(),
-        _ => None,
-    })
 }
 
 fn is_replaced(restore: OpenBackup<'_>) -> bool {

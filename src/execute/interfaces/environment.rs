@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use crate::backup::{Assembled, BackupFile, ExamineBy, Examined, Progress};
 use crate::clock::Clock;
 use crate::erased::CollectMap as _;
-use crate::etcd::{Client, Comparison, ConditionalPut, EtcdAdmin, KeyDigest, PageMismatch};
+use crate::etcd::{Client, Comparison, ConditionalPut, EtcdAdmin, KeyDigest, PageMismatch, SnapshotRevisions};
 use crate::execute::interfaces::availability::{Answers, Away, Quiet, Stalled};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
@@ -287,6 +287,8 @@ pub(crate) trait Backups: Send + Sync {
     async fn removed_members(&self, dir: &Path, members: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError>;
     /// Fails unless `id` is the backup that was opened for this run.
     fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError>;
+    /// Returns `None` if the opened backup has no snapshot.
+    async fn revisions(&self, id: &str) -> Result<Option<SnapshotRevisions>, ExecuteError>;
     /// Fails if the opened backup was not verified yet, and is damaged.
     async fn verify_opened(&self, id: &str) -> Result<(), ExecuteError>;
     /// Runs a test restore of the opened backup.

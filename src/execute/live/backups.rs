@@ -8,9 +8,11 @@ use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 
 use crate::backup::{
-    Assembled, Assembly, ExamineBy, Examined, LiveMember, Occasion, Progress, Purpose, Repository, Request, Source,
-    Tools, TrialListens, V2Part, V3Compare, V3Part, assemble, examine, packed_set, removed_members, verify_file,
+    Assembled, Assembly, BackupError, ExamineBy, Examined, LiveMember, Occasion, Progress, Purpose, Repository,
+    Request, Source, Tools, TrialListens, V2Part, V3Compare, V3Part, assemble, examine, packed_set, removed_members,
+    verify_file,
 };
+use crate::etcd::{SnapshotDb, SnapshotRevisions};
 use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, VerifiedBackup};
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::live::world::{RestoreWorld, World};
@@ -72,7 +74,11 @@ impl Backups for World {
                 self.cluster.backup.dir.display()
             )));
         }
-        let pruned = repository.prune(&self.cluster, &self.backup_scope, &self.needed_backups);
+        // Whoever restores may yet want any of the others.
+        let pruned = match plan.kind().restores() {
+            true => Ok(Vec::new()),
+            false => repository.prune(&self.cluster, &self.backup_scope, &self.needed_backups),
+        };
         let manifest = taken.manifest;
         let detail = Detail::Backup {
             size: manifest.size(),
@@ -99,6 +105,12 @@ impl Backups for World {
         let (opened, examined) = restore_of(self, id)?.current();
         let trailer = opened.kept.manifest.v3.as_ref().map(|v3| v3.sha256);
         Ok(OpenBackup { snapshot: opened.snapshot.as_ref(), trailer, examined })
+    }
+
+    async fn revisions(&self, id: &str) -> Result<Option<SnapshotRevisions>, ExecuteError> {
+        let Some(snapshot) = self.opened(id)?.snapshot else { return Ok(None) };
+        let revisions = SnapshotDb::read(&snapshot.path, SnapshotDb::revisions).await;
+        Ok(Some(revisions.map_err(|error| BackupError::not_a_snapshot(&snapshot.path, &error))?))
     }
 
     async fn verify_opened(&self, id: &str) -> Result<(), ExecuteError> {

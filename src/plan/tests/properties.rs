@@ -107,9 +107,9 @@ fn check_no_gate_waits_for_a_stopped_member(plan: &Plan) -> Result<(), TestCaseE
     Ok(())
 }
 
-/// Checks that the last step, apart from a data comparison, waits for the cluster version.
+/// Checks that the last step, apart from a data comparison and the backup after a downgrade, waits for the cluster version.
 fn check_final_step(steps: &[Step]) -> Result<(), TestCaseError> {
-    let last = steps.iter().rev().find(|step| !matches!(step.action, Action::CompareData { .. }));
+    let last = steps.iter().rev().find(|step| !matches!(step.action, Action::CompareData { .. } | Action::Backup(_)));
     let Some(Step { action: Action::Finish { minor, .. }, after, .. }) = last else {
         return Err(TestCaseError::fail(format!("the rung ends with {last:?}")));
     };

@@ -77,7 +77,7 @@ fn the_others_keep_their_data_until_the_newest_log_is_forced() {
     assert_eq!(outline(&plan), ALL_STEPS_FROM_M1);
     let finished_by = plan.finished_by();
     assert!(finished_by[0] == "recover" && finished_by.contains(&"-from=m1".to_owned()), "{finished_by:?}");
-    assert!(warns(&plan, "quorum-lost"), "starting them would lose nothing");
+    assert!(asks(&plan, "quorum-has-data"), "starting them would lose nothing");
     let plan = all_down().recovery(&with_logs(&[(1, 80), (3, 90)])).unwrap();
     assert_eq!(plan.survivor().unwrap(), &name("m3"));
 }
@@ -270,6 +270,8 @@ pub(crate) fn logged(revision: u64) -> KnownBackup {
         cluster_id: cluster_id(),
         revision: Some(Revision(revision)),
         record: None,
+        is_scheduled: true,
+        interval: None,
         is_moment: true,
     }
 }

@@ -271,21 +271,48 @@ fn not_enough_disk_space() {
     assert_snapshot!(restore(full, backup("3.2.32")).refused("room-for-restore"));
 }
 
+fn decisions(case: &RestoreCase) -> Vec<String> {
+    case.plan().unwrap().open_rules().iter().map(ToString::to_string).collect()
+}
+
 #[test]
-fn foreign_backup_warning_has_no_revision_count() {
-    let lost = |situation: Situation, cluster: &str| {
-        let source = RestoreSource { cluster: cluster.parse().unwrap(), ..backup("3.2.32") };
-        let plan = restore(situation, source).plan().unwrap();
-        let note = plan.warnings.iter().find(|note| note.rule == "restore-loses-writes").unwrap();
-        note.observed.clone()
+fn an_ordinary_restore_backs_up_keeps_what_clients_hold_and_asks_nothing() {
+    let case = RestoreCase { has_leases: true, ..restore(healthy("3.5.37"), backup("3.5.37")) };
+    let plan = case.plan().unwrap();
+    assert!(decisions(&case).is_empty() && plan.backup_member().is_some());
+    assert_eq!(plan.revision_bump(), Some(10_000_000));
+    assert!(plan.carry.is_some_and(|carry| carry.leases && carry.users && carry.source.is_some()));
+
+    let choices =
+        RestoreChoices { skips_backup: true, restores_leases: true, restores_users: true, bump_revision: None };
+    let plan = RestoreCase { choices, ..case }.plan().unwrap();
+    assert!(plan.backup_member().is_none() && plan.carry.is_none());
+}
+
+#[test]
+fn what_cannot_be_kept_is_a_decision() {
+    let with_auth = healthy("3.5.37").every_etcd(|etcd| etcd.auth_enabled = Some(true));
+    let case = RestoreCase { has_leases: true, ..restore(with_auth, with_v2("3.5.37")) };
+    let case = RestoreCase { choices: RestoreChoices { skips_backup: true, ..case.choices }, ..case };
+    assert_eq!(decisions(&case), ["locks-go-back", "revisions-go-back", "users-go-back"]);
+    let has_v2_keys = healthy("3.5.37").v2_data(3, Bytes(1));
+    assert_eq!(decisions(&restore(has_v2_keys, backup("3.5.37"))), ["v2-keys-not-in-backup"]);
+}
+
+#[test]
+fn a_foreign_backup_is_a_decision_unless_the_hosts_are_empty() {
+    let foreign =
+        |situation| restore(situation, RestoreSource { cluster: "staging".parse().unwrap(), ..backup("3.5.37") });
+    assert_eq!(decisions(&foreign(healthy("3.5.37"))), ["data-of-another-cluster"]);
+    assert_eq!(decisions(&foreign(healthy("3.5.37").down("m1").down("m2").down("m3"))), ["data-of-another-cluster"]);
+    assert!(decisions(&foreign(empty_hosts("3.5.37"))).is_empty());
+
+    let counts_revisions = |case: RestoreCase| {
+        let warnings = case.plan().unwrap().warnings;
+        warnings.iter().any(|note| note.rule == "restore-loses-writes" && note.observed.contains("revisions"))
     };
-    let foreign = lost(healthy("3.2.32"), "staging");
-    assert_eq!(foreign, "all current data is replaced by the data of cluster staging");
-    let down = healthy("3.2.32").down("m1").down("m2").down("m3");
-    assert_eq!(lost(down, "staging"), foreign);
-    assert!(lost(healthy("3.2.32"), "prod").contains("revisions"));
-    // On empty hosts, nothing is replaced.
-    assert!(lost(empty_hosts("3.5.37"), "staging").contains("since 2026-01-01"));
+    assert!(counts_revisions(restore(healthy("3.5.37"), backup("3.5.37"))));
+    assert!(!counts_revisions(foreign(healthy("3.5.37"))));
 }
 
 #[test]
@@ -412,14 +439,13 @@ fn a_host_that_would_not_start_its_member_again_is_found_before_any_stop() {
 }
 
 #[test]
-fn undeclared_member_causes_a_warning() {
+fn undeclared_member_is_a_decision() {
     let situation = healthy("3.2.32").every_etcd(|etcd| {
         let mut fourth = etcd.members[0].clone();
         fourth.name = "m4".to_owned();
         etcd.members.push(fourth);
     });
-    let plan = restore(situation, backup("3.2.32")).plan().unwrap();
-    assert!(plan.warnings.iter().any(|note| note.rule == "member-not-declared"), "{:?}", plan.warnings);
+    assert_eq!(decisions(&restore(situation, backup("3.2.32"))), ["old-members-stopped", "revisions-go-back"]);
 }
 
 #[test]
@@ -466,7 +492,7 @@ fn undeclared_quorum_refuses_the_restore() {
 
 #[test]
 fn finish_command_names_the_backup() {
-    let mut case = restore(healthy("3.2.32"), backup("3.2.32"));
+    let mut case = restore(healthy("3.5.37"), backup("3.5.37"));
     assert_eq!(
         case.plan().unwrap().finished_by(),
         ["restore", "/srv/quorate/.quorate/backups/20260101T020304Z-5eed5eed"]
@@ -547,7 +573,8 @@ fn kubernetes_snapshot(taken_on: &str, bump_revision: Option<u64>) -> RestoreSou
 }
 
 fn revision_warning(case: &RestoreCase) -> Option<String> {
-    case.plan().unwrap().warnings.into_iter().find(|note| note.rule == "revisions-go-back").map(|note| note.observed)
+    let plan = case.plan().unwrap();
+    plan.decisions().find(|note| note.rule == "revisions-go-back").map(|note| note.paragraph().to_plain_text())
 }
 
 #[test]
@@ -555,15 +582,14 @@ fn kubernetes_data_is_bumped_where_that_works_unless_0_is_given() {
     let warning = |version, bump| revision_warning(&restore(healthy(version), kubernetes_snapshot(version, bump)));
     let plan = |version, bump| restore(healthy(version), kubernetes_snapshot(version, bump)).plan().unwrap();
     assert_eq!(plan("3.5.37", None).replacement().unwrap().bump_revision, Some(1_000_000_000));
-    assert!(warning("3.5.37", None).unwrap().ends_with("add -bump-revision=0"));
+    assert_eq!(warning("3.5.37", None), None);
     assert_eq!(plan("3.5.37", Some(0)).replacement().unwrap().bump_revision, None);
-    assert_eq!(plan("3.5.37", Some(0)).finished_by()[1], "-bump-revision=0");
+    assert_eq!(plan("3.5.37", Some(0)).finished_by()[2], "-bump-revision=0");
     assert_eq!(plan("3.4.23", None).replacement().unwrap().bump_revision, None);
     assert_eq!(warning("3.5.37", Some(1_000_000_000)), None);
-    assert!(warning("3.5.37", Some(1)).unwrap().contains("a bump of 1 is too small"));
-    let too_old = warning("3.4.23", None).unwrap();
-    assert!(too_old.contains("restart the API servers") && !too_old.contains("-bump-revision"), "{too_old}");
-    assert!(!revision_warning(&restore(healthy("3.5.37"), backup("3.5.37"))).unwrap().contains("Kubernetes"));
+    let too_small = restore(healthy("3.5.37"), kubernetes_snapshot("3.5.37", Some(1)));
+    assert!(too_small.refused("bump-revision-supported").contains("too small"));
+    assert!(warning("3.4.23", None).unwrap().contains("restart the API servers"));
 }
 
 #[test]
@@ -598,14 +624,16 @@ fn resumed_restore_keeps_its_original_bump() {
         let case = restore(healthy("3.5.37"), kubernetes_snapshot("3.5.37", original));
         RestoreCase { backup: kubernetes_snapshot("3.5.37", asked), ..case.interrupted(ReplacementPhase::Replacing) }
     };
-    for asked in [None, Some(7)] {
-        let plan = resumed(Some(7), asked).plan().unwrap();
-        assert_eq!(plan.finished_by(), ["restore", "-bump-revision=7", "/var/backups/my etcd.db"]);
+    for asked in [None, Some(7000)] {
+        let plan = resumed(Some(7000), asked).plan().unwrap();
+        assert_eq!(plan.finished_by(), ["restore", "-bump-revision=7000", "/var/backups/my etcd.db"]);
     }
-    assert!(resumed(Some(7), Some(8)).refused("replacement-under-way").contains("started with -bump-revision=7"));
-    assert!(resumed(Some(0), Some(8)).refused("replacement-under-way").contains("started without -bump-revision"));
+    assert!(
+        resumed(Some(7000), Some(8000)).refused("replacement-under-way").contains("started with -bump-revision=7000")
+    );
+    assert!(resumed(Some(0), Some(8000)).refused("replacement-under-way").contains("started without -bump-revision"));
     assert_eq!(resumed(Some(0), Some(0)).plan().unwrap().replacement().unwrap().bump_revision, None);
-    assert!(!revision_warning(&resumed(Some(0), None)).unwrap().contains("-bump-revision"));
-    let plan = RestoreCase { begin: Begin::Anew, ..resumed(Some(7), Some(8)) }.plan().unwrap();
-    assert_eq!(plan.replacement().unwrap().bump_revision, Some(8));
+    assert_eq!(revision_warning(&resumed(Some(0), None)), None, "the first run has asked");
+    let plan = RestoreCase { begin: Begin::Anew, ..resumed(Some(7000), Some(8000)) }.plan().unwrap();
+    assert_eq!(plan.replacement().unwrap().bump_revision, Some(8000));
 }

@@ -20,7 +20,7 @@ fn saved(plan: &Plan) -> Value {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("plan");
     save(plan, &path).unwrap();
-    assert_eq!(load(&path).unwrap(), *plan);
+    assert_eq!(load(&path).unwrap().digest(), plan.digest());
     let text = std::fs::read_to_string(&path).unwrap();
     let file: Value = serde_json::from_str(&text).unwrap();
     // As the schema documents, the digest covers `plan` as stored in the file.

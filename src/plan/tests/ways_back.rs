@@ -230,6 +230,7 @@ fn check_pair(kind: ChangeKind, way: WayBack) -> Result<(), String> {
         }
     }
     let expected = match (kind, way) {
+        (ChangeKind::Users, WayBack::Restore) => (ClusterPart::Users, Fate::Stays),
         (ChangeKind::Users, _) if way.rewinds_data() => (ClusterPart::Users, Fate::AsDeclared),
         (ChangeKind::Tools, WayBack::Rollback | WayBack::Points | WayBack::Restore) => {
             (ClusterPart::Tools, Fate::GoesBack)

@@ -232,18 +232,20 @@ impl Session {
             .and_then(|writes| Some((writes.source.clone()?, "keys are being restored from it".to_owned())));
         let neighbors = live.neighbors.iter().map(|neighbor| neighbor.session.serving_world(&neighbor.live));
         Ok(World {
-            // A run that takes no backup must work while their store is down.
+            // A run that prunes no backup must start while their store is down.
             needed_backups: match plan.backup_member() {
-                Some(_) => {
+                Some(_) if !plan.kind().restores() => {
                     let scheduled_at = plan.kind().only_reads().then(Timestamp::now);
                     records::needed_backups(&self.state, &self.cluster, &self.backup_scope(), scheduled_at)?
                         .into_iter()
                         .chain(source)
                         .collect_map()
                 }
-                None => BTreeMap::new(),
+                _ => BTreeMap::new(),
             },
             signing_key: match plan.backup_member() {
+// A restore needs only the spec, so its backup may be unsigned.
+Some(_) if plan.kind().restores() => require_signing_key(&self.trust()).unwrap_or_default(),
                 Some(_) => require_signing_key(&self.trust())?,
                 None => None,
             },

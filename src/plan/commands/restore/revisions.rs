@@ -53,7 +53,7 @@ struct BumpObstacle {
 fn bump_obstacle(backup: &RestoreSource, knowledge: &Knowledge, to: &Version) -> Option<BumpObstacle> {
     if backup.v3.is_none() {
         return Some(BumpObstacle {
-            why: format!("the backup {} has only v2 keys, which have no revision", backup.id),
+            why: format!("the backup {} has only v2 keys, whose index cannot be bumped", backup.id),
             hint: fix!("choose a backup of v3 keys"),
         });
     }

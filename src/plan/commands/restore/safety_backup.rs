@@ -35,7 +35,7 @@ pub(super) fn action(from: &RestoreInput<'_>, survey: &Survey<'_>, findings: &mu
     backup::check(&cluster, survey, input.knowledge, &mut obstacles);
     disk_space::check_controller(input, survey, &action, &mut obstacles);
     for mut refusal in obstacles.refusals {
-        refusal.extend_fix("To restore without a backup of today's data, add -skip-backup");
+        refusal.extend_fix(". To restore without a backup of today's data, add -skip-backup");
         findings.refusals.push(refusal);
     }
     findings.later(PlanRule::BackupBeforeRestore, "today's data is backed up before any member stops");

@@ -1,13 +1,13 @@
 //! What `maintain` knows of a cluster when it decides what is due.
 
 use super::{Chore, Dispute, Hindrance, Owed, RecentRun};
-use crate::plan::preconditions::checks::restart::doubt_about_next_start;
 use crate::diff::certificates::Observed;
 use crate::facts::holds::Hold;
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Knowledge;
 use crate::plan::commands::reboot::Boots;
+use crate::plan::preconditions::checks::restart::doubt_about_next_start;
 use crate::spec::model::Cluster;
 use crate::units::{MemberName, Timestamp};
 

@@ -238,7 +238,9 @@ pub fn check_quorum_after_stop(survey: &Survey<'_>, knowledge: &Knowledge, findi
         if let Err(health::NotMade::Unknown(why)) = raft_voters::as_listed(survey, member, knowledge)
             && member.view.access() != MemberAccess::EtcdApi
         {
-            findings.rule(PlanRule::QuorumUnproved).warn(format!("the voters of {} are unknown: {why}", member.view.name));
+            findings
+                .rule(PlanRule::QuorumUnproved)
+                .warn(format!("the voters of {} are unknown: {why}", member.view.name));
         }
     }
     let judged = links::connected(survey);
@@ -246,7 +248,7 @@ pub fn check_quorum_after_stop(survey: &Survey<'_>, knowledge: &Knowledge, findi
         && survey.members.iter().all(|member| member.etcd().is_some())
     {
         let rule = if links::are_reported(survey) { PlanRule::PeerLinks } else { PlanRule::QuorumUnproved };
-findings.rule(rule).warn(why.as_str());
+        findings.rule(rule).warn(why.as_str());
     }
     let expected = "all voters must be connected before one is stopped, or the others may have no quorum";
     findings.require(PlanRule::PeerLinks, None, judged, expected);

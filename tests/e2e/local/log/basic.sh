@@ -82,7 +82,7 @@ assert_contains "$(curl -fsS "http://127.0.0.1:$port/metrics")" "quorate_backup_
 as_user 0 backup verify all
 
 log "the whole cluster goes back, and the log begins again"
-run_expect 0 quorate restore "-to-time=$moment" -auto-approve
+run_expect 0 quorate restore "-to-time=$moment" -auto-approve -bump-revision=0 -restore-leases
 assert_eq "$(revision) $(keys)" "$before $original" "the restored keys"
 assert_contains "$(ctl m1 lease timetolive "$revoked")" "granted with TTL(3600s)"
 ctl m1 put /app/later yes >/dev/null

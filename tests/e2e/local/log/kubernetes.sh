@@ -110,7 +110,6 @@ assert_contains "$OUT$ERR" "Kubernetes is still deleting the namespace shop"
 log "a whole restore bumps the revision"
 stop_service
 run_expect 0 quorate restore "-to-revision=$good" -auto-approve
-assert_contains "$OUT" "add -bump-revision=0"
 (($(revision) > 1000000000)) || fail "the revision is $(revision)"
 is_in_cache() { k get --raw '/api/v1/namespaces/shop2/secrets?resourceVersion=0' | jq -e '.items | length == 1'; }
 wait_for 60 "the API server's cache has the restored data" is_in_cache

@@ -33,7 +33,10 @@ command=$(grep -m 1 '^ *quorate .*-accept=' <<<"$ERR")
 assert_output "$before" "the processes" running
 
 log "at the prompt, yes is not enough"
-answer() { script -qec "$QUORATE -chdir=$SPEC restore $WORK/own.db" /dev/null < <(printf '%s\n' "$@" && sleep 60); }
+answer() {
+  printf '%s\n' "$@" | script -qc "$QUORATE -chdir=$SPEC restore $WORK/own.db; echo \$? >$WORK/status" /dev/null
+  return "$(<"$WORK/status")"
+}
 run_expect 1 answer yes yes
 assert_contains "$OUT" "Only 'revisions-go-back' will be accepted"
 assert_output "$before" "the processes" running

@@ -71,6 +71,7 @@ refuses backup-origin restore -auto-approve "$STORE/$unsigned"
 run_expect 0 quorate restore -dry-run -allow-unsigned "$unsigned"
 says "backup $unsigned is not signed"
 run_expect 0 quorate restore -auto-approve "$signed"
+says "restore -allow-unsigned"
 has_no_doubts
 assert_eq "$(owner)" prod "the restored data"
 
