@@ -150,7 +150,8 @@ pub(super) fn ask(
     ask_for_decisions(plan, command, screen).map_err(|mut failure| {
         if let Failure::Ruled(problem) = &mut failure {
             let accepting = request.accepting(plan.open_rules(), context, sensitive).invocation();
-            problem.fixes = vec![fix!("to accept a decision, type its name. To accept all of this plan, run ", accepting)];
+            problem.fixes =
+                vec![fix!("to accept a decision, type its name. To accept all of this plan, run ", accepting)];
         }
         failure
     })?;

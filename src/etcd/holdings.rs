@@ -116,6 +116,12 @@ impl Holdings {
         self.keys.extend(today.keys.clone());
     }
 
+    /// Whether this is the database of a member that has missed changes of users which `other` has. After a restore of older
+    /// users, their revision is lower too, but that of the keys is higher.
+    pub(crate) fn has_older_accounts_than(&self, other: &Self) -> bool {
+        self.revision <= other.revision && self.auth_revision() < other.auth_revision()
+    }
+
     /// Takes today's users, roles and switch. A cluster that is open only because it has lost them does not count.
     pub(crate) fn take_accounts(&mut self, today: &Self) {
         let is_newer = today.has_authentication() || today.auth_revision() >= self.auth_revision();

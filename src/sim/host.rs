@@ -13,8 +13,8 @@ use crate::plan::model::Action;
 use crate::runtime::restart_timer::{TimerOrder, TimerState};
 use crate::runtime::{
     Aside, CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, Listener, MemberHost, PortState,
-    RaftSnapshot, Refusal, Replaced, RestoreFrom, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy,
-    StagedRestore, Trial, TrialOutcome, TrialProgram,
+    RaftSnapshot, Refusal, Replaced, RestoreFrom, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site,
+    StagedCopy, StagedRestore, Trial, TrialOutcome, TrialProgram,
 };
 use crate::sim::bridge::{ActiveRun, SimMember};
 use crate::sim::member::Point;
@@ -289,9 +289,9 @@ impl MemberHost for SimMember<'_> {
         let no = self.no;
         let id = request.id;
         let bump = match request.from {
-RestoreFrom::Snapshot { bump_revision, .. } => bump_revision.unwrap_or(0),
-RestoreFrom::DataDir => 0,
-};
+            RestoreFrom::Snapshot { bump_revision, .. } => bump_revision.unwrap_or(0),
+            RestoreFrom::DataDir => 0,
+        };
         self.command("restore", |run| {
             let Some(Action::LayRestored(action)) = run.effect.as_ref().map(|(step, _)| &step.action) else {
                 return Err(Refusal::Failed);

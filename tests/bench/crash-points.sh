@@ -34,13 +34,13 @@ upgraded() {
   assert_keys_present "$HELD_V3"
 }
 # A run that was killed before writing its marker files needs -points again.
-rollback() { run_here rollback -points -auto-approve -var release=3.2.32; }
+rollback() { run_here rollback -points -accept=revisions-go-back -accept=locks-go-back -auto-approve -var release=3.2.32; }
 rolled_back() {
   at_version 3.1.20
   assert_same_data v3
   assert_keys_present "$HELD_V3"
 }
-restore_backup() { run_here restore -auto-approve -var release=3.1.20 "$BACKUP"; }
+restore_backup() { run_here restore -accept=revisions-go-back -accept=locks-go-back -auto-approve -var release=3.1.20 "$BACKUP"; }
 restored() {
   at_version 3.1.20
   assert_matches_backup "$HELD_V3" -

@@ -20,7 +20,7 @@ by_script() {
   "${IN_NET[@]}" "$TESTS/baseline/restore.sh" "$WORK/large.db"
   TOOK=$(seconds_since "$begin")
 }
-by_quorate() { timed_quorate restore -auto-approve "$WORK/large.db"; }
+by_quorate() { timed_quorate restore -auto-approve -accept=data-of-another-cluster "$WORK/large.db"; }
 
 measure() {
   local watchers=() endpoint host

@@ -85,7 +85,7 @@ for ((round = 1; round <= rounds; round++)); do
     sync
     case $kind in
       script) by_script ;;
-      file) by_quorate file restore -auto-approve "$WORK/large.db" ;;
+      file) by_quorate file restore -auto-approve -accept=data-of-another-cluster "$WORK/large.db" ;;
       encrypted) by_quorate encrypted restore -auto-approve "-age-key=$WORK/key" "$base" ;;
       log) by_quorate log restore -auto-approve "-age-key=$WORK/key" "$moment" ;;
       backup) by_quorate backup backup ;;

@@ -60,7 +60,7 @@ resumes_an_upgrade() {
 
 rolls_back() {
   log "rollback brings back the files as they were"
-  run_expect 0 quorate rollback -auto-approve -points -to=3.5.37
+  run_expect 0 quorate rollback -auto-approve -accept=revisions-go-back -points -to=3.5.37
   declare_version 3.5.37
   run_expect 0 quorate plan -detailed-exitcode
   lab_at_version 3.5.37

@@ -40,11 +40,11 @@ endpoint() { echo "http://127.0.0.1:$(sed -n "s/^ports = .*$1_client = \([0-9]*\
 # "$QUORATE" itself.
 quorate() {
   local command
-  with_options "$1"
+  command_words "$1"
   "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" "${command[@]}" "${@:2}"
 }
-# with_options COMMAND: sets the caller's array `command`.
-with_options() {
+# command_words COMMAND: sets the caller's array `command`.
+command_words() {
   command=("$1")
   case $1 in recover | restart | defrag | plan | apply | show | rollback | restore | status) command+=(-verbose) ;; esac
   case $1 in recover | rollback | restore) command+=("${ACCEPTED[@]}") ;; esac
@@ -219,7 +219,7 @@ processes_watched() { (($(grep -c '^-- all processes' "$1") > 20)) || fail "too 
 in_background() {
   local before command
   before=$(journals)
-  with_options "$1"
+  command_words "$1"
   # Background jobs ignore SIGINT, so restore the default that an interactive run has.
   "${IN_NET[@]}" env --default-signal=INT,HUP,TERM "$QUORATE" -chdir="$SPEC" "${command[@]}" "${@:2}" >"$WORK/run" 2>&1 </dev/null &
   RUN=$!

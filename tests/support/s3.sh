@@ -123,7 +123,7 @@ run_page() {
   [[ ${#commands[@]} -gt 0 ]] || fail "docs/how-to/$1 has no commands"
   for command in "${commands[@]}"; do
     read -ra words <<<"${command/ ID/ ${BACKUP-}}"
-    [[ ${words[0]} != restore ]] || words+=(-auto-approve)
+    [[ ${words[0]} != restore ]] || words+=(-auto-approve "${ACCEPTED[@]}")
     run_expect 0 "$QUORATE" -chdir="$SPEC" "${words[@]}"
   done
 }

@@ -24,7 +24,9 @@ pub(super) async fn bump(world: &World, turn: &Turn<'_>, order: &RevisionBump<'_
     let holdings = holdings::brought_forward(world, turn, original.path()).await?;
     let bumped = tempfile::NamedTempFile::new_in(scratch).map_err(local_error)?;
     let output = bumped.reopen().map_err(local_error)?;
-    let bump = Some(order.amount);
+    let revisions = SnapshotDb::read(original.path(), SnapshotDb::revisions).await;
+    let revisions = revisions.map_err(|error| BackupError::not_a_snapshot(original.path(), &error))?;
+    let bump = Some(turn.plan.bump_at(revisions.current, order.amount));
     let edit = move |db: &SnapshotDb| {
         let holdings = holdings.as_ref().map(|(old, new)| (old, new));
         db.write_edited(&DatabaseEdit { holdings, bump, is_bumped_later: false }, output)

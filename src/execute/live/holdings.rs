@@ -56,11 +56,21 @@ pub(super) async fn brought_forward(
             new.take_accounts(&today.holdings);
         }
     } else {
-        if carry.leases {
-            new.drop_leases_shorter_than(age);
+        let takes_leases = carry.leases && carry.leases_are_in_files;
+        let takes_users = carry.users && (carry.uses_authentication || old.has_authentication());
+        let in_files = if takes_leases || takes_users { in_members_files(world).await } else { Vec::new() };
+        match in_files.iter().max_by_key(|holdings| holdings.revision) {
+            Some(newest) if takes_leases => new.take_leases(newest, age),
+            _ if carry.leases => new.drop_leases_shorter_than(age),
+            _ => {}
         }
-        if carry.users && (carry.uses_authentication || old.has_authentication()) {
-            new.take_accounts(&newest_accounts(world).await?);
+        if takes_users {
+            let newest = in_files.iter().max_by_key(|holdings| holdings.auth_revision());
+            let why = "no member's database can be read".to_owned();
+            let newest = newest.ok_or(ExecuteError::HoldingsUnread { why })?;
+            if !newest.has_older_accounts_than(&old) {
+                new.take_accounts(newest);
+            }
         }
     }
     Ok((new != old).then_some((old, new)))
@@ -105,13 +115,12 @@ async fn from_snapshot(world: &World, turn: &Turn<'_>, client: &Client) -> Resul
 }
 
 /// Without a quorum nothing is written, so the members' files can be copied even while they run.
-async fn newest_accounts(world: &World) -> Result<Holdings, ExecuteError> {
+async fn in_members_files(world: &World) -> Vec<Holdings> {
     let each = world.members.iter().map(async |(name, member)| {
         let (copy, _) = copy_database(world, name, &member.site.data_dir).await.ok()?;
         holdings_in(copy.path()).await.ok()
     });
-    let newest = join_all(each).await.into_iter().flatten().max_by_key(Holdings::auth_revision);
-    newest.ok_or_else(|| ExecuteError::HoldingsUnread { why: "no member's database can be read".to_owned() })
+    join_all(each).await.into_iter().flatten().collect()
 }
 
 async fn holdings_in(database: &Path) -> Result<Holdings, ExecuteError> {

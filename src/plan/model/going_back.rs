@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Action, Plan, PlanKind, Work};
-use crate::units::{MemberName, Timestamp};
+use crate::units::{MemberName, Revision, Timestamp};
 
 /// What older data gets from today's cluster before it serves.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,6 +19,8 @@ pub(crate) struct Carry {
     /// The member of a quorum that they are read from. Without one, leases that are shorter than the age of the data are left
     /// out, and the users come from the members' files.
     pub source: Option<MemberName>,
+    /// An interrupted run has stopped the members, so their files have today's leases.
+    pub leases_are_in_files: bool,
     /// The spec or a member shows that today's cluster uses authentication.
     pub uses_authentication: bool,
     /// When the older data was current.
@@ -147,9 +149,7 @@ impl Plan {
         let replaces_tools = self.all_work().any(|work| matches!(work, Work::ReplaceTools(_)));
         match (way.fate_of(part), part) {
             (Fate::GoesBack, ClusterPart::Revisions) if self.revision_bump().is_some() => Fate::Bumped,
-            (Fate::GoesBack, ClusterPart::Leases) if self.carry.as_ref().is_some_and(|carry| carry.leases) => {
-                Fate::Stays
-            }
+            (Fate::GoesBack, ClusterPart::Leases) if self.keeps_leases() => Fate::Stays,
             (Fate::GoesBack, ClusterPart::Users) if self.keeps_users() => Fate::Stays,
             (Fate::GoesBack, ClusterPart::Users) if self.declared.auth.is_some() => Fate::AsDeclared,
             (Fate::GoesBack, ClusterPart::Options) if !self.steps().any(|step| edits_options(&step.action)) => {
@@ -160,13 +160,33 @@ impl Plan {
         }
     }
 
+    fn keeps_leases(&self) -> bool {
+        let is_today = |carry: &Carry| carry.leases && (carry.source.is_some() || carry.leases_are_in_files);
+        self.carry.as_deref().map_or(self.has_holdings() && !self.restore_choices.restores_leases, is_today)
+    }
+
     /// The files of members without a quorum may be outdated, so declared users are set as well then.
     fn keeps_users(&self) -> bool {
-        self.carry.as_ref().is_some_and(|carry| carry.users && (carry.source.is_some() || self.declared.auth.is_none()))
+        match &self.carry {
+            Some(carry) => carry.users && (carry.source.is_some() || self.declared.auth.is_none()),
+            None => self.has_holdings() && !self.restore_choices.restores_users && self.declared.auth.is_none(),
+        }
+    }
+
+    /// Whether the run that this plan finishes has given the data today's holdings.
+    fn has_holdings(&self) -> bool {
+        self.replacement().is_some_and(|replacement| replacement.has_holdings)
     }
 
     fn updates_tools_later(&self) -> bool {
         self.stages.contains(&super::StageSubject::Tools)
+    }
+
+    /// Returns what to add to a member's older data at `revision`. The planner does not know that revision, and so has counted
+    /// from zero. Adding all of that would double the revision with each rollback.
+    pub(crate) fn bump_at(&self, revision: Revision, planned: u64) -> u64 {
+        let counts_from_zero = self.restore_choices.bump_revision.is_none() && !self.kind().recovers();
+        if counts_from_zero && planned > revision.0 { planned - revision.0 } else { planned }
     }
 
     /// Returns the amount by which the plan raises the revision.

@@ -626,7 +626,7 @@ fn resumed_restore_keeps_its_original_bump() {
     };
     for asked in [None, Some(7000)] {
         let plan = resumed(Some(7000), asked).plan().unwrap();
-        assert_eq!(plan.finished_by(), ["restore", "-bump-revision=7000", "/var/backups/my etcd.db"]);
+        assert_eq!(plan.revision_bump(), Some(7000));
     }
     assert!(
         resumed(Some(7000), Some(8000)).refused("replacement-under-way").contains("started with -bump-revision=7000")

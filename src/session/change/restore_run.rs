@@ -1,7 +1,7 @@
 //! Executes a restore, and keeps its source available until it has succeeded.
 
 use super::run::Ran;
-use crate::backup::{load_signing_key, BackupError, Repository, StoredBackup, packed_set};
+use crate::backup::{BackupError, Repository, StoredBackup, load_signing_key, packed_set};
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
 use crate::journal::Ending;
@@ -56,9 +56,9 @@ impl Session {
         let first = self.state.run(id).ok()?.plan.ok()?;
         first.backup_member()?;
         let command = match load_signing_key(&self.trust()) {
-Ok(_) => quorate!("restore", id.as_str()),
-Err(_) => quorate!("restore", "-allow-unsigned", id.as_str()),
-};
+            Ok(_) => quorate!("restore", id.as_str()),
+            Err(_) => quorate!("restore", "-allow-unsigned", id.as_str()),
+        };
         let fix = match first.summary.from.filter(|from| from.minor() > plan.summary.to.minor()) {
             Some(from) => fix!("To bring it back, declare version = \"{from}\" and run ", command),
             None => fix!("To bring it back, run ", command),

@@ -244,8 +244,8 @@ impl Session {
                 _ => BTreeMap::new(),
             },
             signing_key: match plan.backup_member() {
-// A restore needs only the spec, so its backup may be unsigned.
-Some(_) if plan.kind().restores() => require_signing_key(&self.trust()).unwrap_or_default(),
+                // A restore needs only the spec, so its backup may be unsigned.
+                Some(_) if plan.kind().restores() => require_signing_key(&self.trust()).unwrap_or_default(),
                 Some(_) => require_signing_key(&self.trust())?,
                 None => None,
             },

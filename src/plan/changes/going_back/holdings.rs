@@ -5,6 +5,7 @@ use crate::facts::survey::Survey;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::model::{Carry, RestoreChoices};
+use crate::plan::preconditions::data_swap::{self, Notes};
 use crate::plan::preconditions::preparation::backup;
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
@@ -47,6 +48,7 @@ pub(in crate::plan) fn carry(
     let carry = Carry {
         leases: !choices.restores_leases,
         users: keeps_users && why_not_users.is_none(),
+        leases_are_in_files: source.is_none() && data_swap::notes(input.inventory) != Notes::None,
         source: source.map(|member| member.view.name.clone()),
         uses_authentication,
         data_of: older.current_at,

@@ -16,7 +16,7 @@ use crate::units::{MemberName, Problem, Revision, Timestamp};
 /// The margin for a revision that is not known. It covers a week at 1,500 writes a second.
 const WIDE_MARGIN: u64 = 1_000_000_000;
 /// The margin for the writes until the members stop. Some clients keep revisions in 32 bits, which three wide ones exceed.
-const NARROW_MARGIN: u64 = 10_000_000;
+pub(in crate::plan) const NARROW_MARGIN: u64 = 10_000_000;
 
 /// Returns the bump for data that is at least `behind` revisions behind its cluster.
 pub(crate) fn recommended_bump(behind: u64) -> u64 {

@@ -313,6 +313,7 @@ pub fn warn_of_loss(
 
 /// Returns whether these members may be able to serve again as they are, which would lose nothing.
 pub fn could_form_quorum(
+    input: &Input<'_>,
     survey: &Survey<'_>,
     request: &RecoveryRequest,
     survivors: &[Survivor<'_>],
@@ -320,6 +321,12 @@ pub fn could_form_quorum(
 ) -> bool {
     // Beside a survivor that an earlier run has forced, the others would be a second cluster.
     if request.forced.is_some() || survivors.len() < voters.quorum {
+        return false;
+    }
+    // A quorum that lacks a committed entry has begun another history, as after an empty start, and would overwrite this one.
+    let committed = input.inventory.own_record().and_then(|own| own.position.as_ref()?.raft_index);
+    let lacks_it = |survivor: &&Survivor<'_>| Some(survivor.last.unwrap_or(survivor.commit)) < committed;
+    if survivors.iter().filter(lacks_it).count() >= voters.quorum {
         return false;
     }
     // Members that count stale voters never win an election. One that is stopped is corrected when it starts.

@@ -79,7 +79,7 @@ pub fn choose<'a>(
         return Some(choice);
     }
     candidates.usable.retain(|other| other.cluster_id == chosen.cluster_id);
-    if checks::could_form_quorum(survey, request, &candidates.usable, &voters) {
+    if checks::could_form_quorum(input, survey, request, &candidates.usable, &voters) {
         // The user is asked only if a quorum passes its proofs. A member that fails is no longer among the usable ones.
         if let Some(choice) = candidates.usable.iter().take(voters.quorum).find_map(unproven) {
             return Some(choice);

@@ -29,6 +29,7 @@ use crate::plan::base::transition::Transition;
 use crate::plan::changes::create::start;
 use crate::plan::changes::going_back;
 use crate::plan::changes::going_back::holdings::{self, OlderData};
+use crate::plan::changes::going_back::revisions::NARROW_MARGIN;
 use crate::plan::model::{Carry, Plan, PlanKind, Proof, Refusal, RestoreChoices, RestoreSource, Rung};
 use crate::plan::preconditions::checks::{disk_space, health, hosts, min_members, safe_start};
 use crate::plan::preconditions::data_swap;
@@ -316,7 +317,10 @@ fn warn_data_loss(from: &RestoreInput<'_>, survey: &Survey<'_>, findings: &mut F
     let now = survey.serving().filter_map(|(_, etcd)| etcd.revision).max();
     let behind = match (now, &backup.v3) {
         (Some(now), Some(v3)) if now.0.checked_sub(v3.revision.0) == Some(1) => " (1 revision)".to_owned(),
-        (Some(now), Some(v3)) if now > v3.revision => format!(" ({} revisions)", now.0 - v3.revision.0),
+        // A larger distance is that of an earlier bump.
+        (Some(now), Some(v3)) if now > v3.revision && now.0 - v3.revision.0 < NARROW_MARGIN => {
+            format!(" ({} revisions)", now.0 - v3.revision.0)
+        }
         _ => String::new(),
     };
     // Revisions of different clusters are not comparable.

@@ -3,6 +3,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers rebuild
+accept backup-unproved old-members-stopped
 
 start_lab 2 --containers
 "$TESTS/lab/registry" 3.5.37

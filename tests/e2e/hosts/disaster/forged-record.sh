@@ -64,7 +64,7 @@ says "+ /root/marker"
 says "it is damaged"
 rm "$junk"
 before=$(all_paths)
-restore -auto-approve
+restore -auto-approve -accept=backup-unproved -accept=old-members-stopped
 says "files is not signed by a key in signed_by, so the rebuild takes no files from there"
 on_host h2 'test ! -e /root/marker'
 # The plan has named every new file, apart from what useradd keeps of the files that it edits.

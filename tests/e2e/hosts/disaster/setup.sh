@@ -4,6 +4,7 @@
 # suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers rebuild
+accept backup-unproved old-members-stopped users-go-back
 
 # check_out NAME HOST: sets $SPEC to a copy of production's spec, in which only the member's address is edited.
 check_out() {

@@ -3,6 +3,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance lab-members
+accept revisions-go-back users-go-back
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 start_lab 3 --tls

@@ -2,6 +2,7 @@
 # A trial start gets the unit's runtime directory and credentials, and never runs a copy of a member on the host's network.
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
+accept revisions-go-back
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 3 --tls

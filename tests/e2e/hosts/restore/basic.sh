@@ -5,6 +5,7 @@
 # suite: sampled
 # runs: first
 . "$(dirname "$0")/../../../prelude.sh"
+accept revisions-go-back
 
 # shellcheck disable=SC2153 # from etcd.env
 lab_endpoint() { tr , '\n' <<<"$ENDPOINTS" | sed -n "${1#h}p"; }
@@ -62,7 +63,7 @@ adopted() {
   log "$name: killed while the data is being replaced"
   lab_put after/2 x
   before=$(journal)
-  "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" restore -auto-approve -var "release=$version" "$BACKUP" >"$WORK/killed" 2>&1 </dev/null &
+  "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" restore "${ACCEPTED[@]}" -auto-approve -var "release=$version" "$BACKUP" >"$WORK/killed" 2>&1 </dev/null &
   local run=$!
   on_exit stop_child "$run"
   wait_for 120 "the data on the first host is replaced" replacing "$run" "$before"

@@ -3,6 +3,7 @@
 # runs: first
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers rebuild
+accept backup-unproved old-members-stopped
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 4 --tls

@@ -2,6 +2,7 @@
 # A large snapshot is test-restored while the host receives it, and is compressed on a slow link.
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers
+accept data-of-another-cluster
 
 . "$TESTS/bench/data.sh"
 

@@ -3,6 +3,7 @@
 # cluster in the mount points. Neither operation may finish in that state, and both finish once the disks are back.
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
+accept revisions-go-back
 
 url=http://10.77.0.11:2379
 

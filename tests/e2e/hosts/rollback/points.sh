@@ -4,6 +4,7 @@
 # power-cycled, so that systemd starts the member. The rollback must then finish from the marker files alone.
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
+accept revisions-go-back
 
 # shellcheck disable=SC2153 # from etcd.env
 lab_endpoint() { tr , '\n' <<<"$ENDPOINTS" | sed -n "${1#h}p"; }

@@ -4,6 +4,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers statefulset
+accept revisions-go-back
 
 declare_setting() {
   sed -i '/^  settings = {/d' "$SPEC/cluster.hcl"

@@ -50,7 +50,7 @@ on_host h1 "touch -d '1 minute' $config"
 apply 3.2.32
 assert_contains "$APPLIED" "$config was modified after"
 run_expect 0 quorate plan -rollback -points -var release=3.2.32 "-out=$WORK/back"
-run_expect 0 quorate apply "$WORK/back"
+run_expect 0 quorate apply -accept=revisions-go-back "$WORK/back"
 lab_at_version 3.1.20
 log "the JSON gateway stays on"
 refused 3.4.23 gateway-off-in-config-file "+enable-grpc-gateway: true"

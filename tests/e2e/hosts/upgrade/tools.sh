@@ -2,6 +2,7 @@
 # With tools = "update", etcdctl and etcdutl follow the version through an upgrade and its rollback.
 # suite: full
 . "$(dirname "$0")/../../../prelude.sh"
+accept revisions-go-back
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 start_lab 3

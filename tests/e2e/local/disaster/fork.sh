@@ -2,6 +2,7 @@
 # The old member returns after a rebuild. Both sides report the fork and keep their own data, until one is accepted.
 . "$(dirname "$0")/../../../prelude.sh"
 use_support identity follow pages
+accept old-members-stopped
 
 reports_fork() {
   run_expect 2 quorate status -json

@@ -3,6 +3,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support identity
+accept old-members-stopped
 
 kill_at_line() {
   in_background "${@:2}"

@@ -3,6 +3,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support identity follow s3
+accept old-members-stopped
 
 declare_in_bucket() {
   declare_cluster "$1" "$2"

@@ -6,6 +6,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support interrupted
+accept revisions-go-back
 
 by_points=(rollback -points -to=3.1.20 -auto-approve -var release=3.2.32)
 
@@ -19,7 +20,7 @@ log "the rollback points include the WAL directory"
 assert_eq "$(find "$SPEC"/members/m?/wal.quorate-* -name '*.wal' | wc -l)" 3 "WAL files in the copies of WAL directories"
 
 log "interrupted before anything was replaced, then restarted by the hosts"
-run_expect 0 quorate plan -rollback -points -to=3.1.20 -out="$WORK/back.plan" -var release=3.2.32
+run_expect 0 quorate plan -rollback -points -accept=revisions-go-back -to=3.1.20 -out="$WORK/back.plan" -var release=3.2.32
 killed_when_marked "${by_points[@]}"
 start_all
 wait_for 60 "a write succeeds" put since

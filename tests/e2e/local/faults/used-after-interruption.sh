@@ -5,6 +5,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support interrupted
+accept revisions-go-back
 
 now=(-auto-approve -var release=3.2.32)
 has_all() { for key in "$@"; do has "$key" || fail "$key is missing"; done; }

@@ -3,6 +3,7 @@
 # suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support follow identity
+accept data-of-another-cluster
 
 "$TESTS/fixtures/release-dir" "$RELEASES" "$IDENTITY_VERSION"
 etcdutl=$("$TESTS/fixtures/get" "$IDENTITY_VERSION")/etcdutl

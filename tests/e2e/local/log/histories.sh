@@ -60,7 +60,7 @@ for version in "${versions[@]}"; do
   assert_eq "$(json "$WORK/OUT" '.backups[0].log.checkpoints > 0')" true "checkpoints were compared"
   for moment in "${moments[@]}"; do
     read -r at hash compacted lease <<<"$moment"
-    run_expect 0 quorate restore "-to-revision=$at" -auto-approve
+    run_expect 0 quorate restore "-to-revision=$at" -bump-revision=0 -restore-leases -skip-backup -auto-approve
     [[ $(hash_at "$at") == *" $compacted" ]] || ctl m1 compact --physical "$compacted" >/dev/null
     assert_eq "$(hash_at "$at")" "$hash $compacted" "HashKV at revision $at"
     if [[ -n $lease ]] && ctl m1 get --prefix / "--rev=$at" -w fields | grep -x "\"Lease\" : $((16#$lease))" >/dev/null; then

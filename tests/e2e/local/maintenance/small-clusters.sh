@@ -3,6 +3,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance
+accept revisions-go-back
 
 assert_runs() {
   assert_eq "$(curl -fsS -m 2 "$(endpoint m1)/version" | text_field etcdserver)" "$1" "version of m1"

@@ -22,8 +22,8 @@ none() {
   assert_contains "$OUT" "Cluster test has no drift, and is at the declared version 3.2.32."
   drift 0 -json
   assert_eq "$(json "$WORK/OUT" '[.type, .format, .count] | @csv')" '"drift",1,0' "drift -json"
-  # Every check could run, including the one that needs the release, which is cached. 3.2 has no HashKV.
-  assert_eq "$(json "$WORK/OUT" '.drift.checks[] | select(.outcome != "holds") | .check')" data-equal "checks that did not pass"
+  # Every check could run, including the one that needs the release, which is cached. 3.2 has no HashKV, and there is no backup yet.
+  assert_eq "$(json "$WORK/OUT" '.drift.checks[] | select(.outcome != "holds") | .check' | xargs)" "data-equal restore-possible" "checks that did not pass"
   assert_at_most 60 "$(json "$WORK/OUT" '.drift.checks | length')" "checks"
   assert_eq "$(hosts)" "$before" "files on the hosts"
 }

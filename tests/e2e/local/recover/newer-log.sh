@@ -32,7 +32,7 @@ run_expect 1 quorate plan
 assert_contains "$ERR" "restore -to-time=latest"
 run_expect 1 quorate recover -from=m3 -auto-approve -accept=revisions-go-back
 assert_contains "$ERR" "m3 is only at revision 2"
-assert_contains "$OUT$ERR" "restore -to-time=latest"
+assert_contains "$ERR" "restore -to-time=latest"
 assert_no_output "processes after the refusal" running
 run_expect 0 quorate restore -to-time=latest -auto-approve -accept=revisions-go-back
 is_recovered key new

@@ -5,6 +5,7 @@
 # runs: first
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
+accept locks-go-back revisions-go-back
 
 # restored VERSION V3 V2: checks the version, that the data matches the backup, and that the old data was moved aside.
 restored() {

@@ -92,6 +92,7 @@ done
 kill_at outcome replace-data restore "$BACKUP"
 rm -r "$SPEC/.quorate/restores"
 restore "$version"
+assert_output "$locks" "the lock" held_on m2 "$(head -n 1 "$WORK/late")"
 run_expect 0 ctl endpoint hashkv --rev "$(revision)" -w json
 assert_eq "$(json "$WORK/OUT" '[.[].HashKV.hash] | unique | length')" 1 "the number of different hashes"
 kill "$late" 2>/dev/null || true
@@ -130,6 +131,19 @@ restore "$version"
 run_expect 2 m1_etcdctl --user eve:secret get /route
 assert_output old "the restored key" value_of /route
 
+log "a member that has missed the deletion of a user does not bring it back"
+ctl user add mallory:secret
+wait_for 20 "m1 has the user" m1_etcdctl --user mallory:secret user get mallory
+stop_manually m1
+others=(--endpoints "$(endpoint m2),$(endpoint m3)" "${login[@]}")
+wait_for 30 "a write without m1" "$etcdctl" "${others[@]}" put /route newer
+"$etcdctl" "${others[@]}" user delete mallory
+backup_now "$version"
+for member in m2 m3; do stop_manually "$member" && rm -r "$SPEC/members/$member/data/member"; done
+restore "$version"
+run_expect 2 m1_etcdctl --user mallory:secret user get mallory
+
 log "-restore-users ends a lockout"
+BACKUP=$with_eve
 restore "$version" -restore-users
 run_expect 0 m1_etcdctl --user eve:secret get /route

@@ -3,6 +3,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore maintenance
+accept locks-go-back revisions-go-back users-go-back
 
 declare_password() {
   declare_blocks <<EOF

@@ -7,6 +7,7 @@
 # runs: first
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
+accept revisions-go-back
 
 RANDOM=${QUORATE_SEED:=$RANDOM}
 echo "note: seed $QUORATE_SEED"

@@ -4,6 +4,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
+accept revisions-go-back
 
 # delay_temporary MEMBER: suspends it again and again, for longer than an election takes.
 delay_temporary() {

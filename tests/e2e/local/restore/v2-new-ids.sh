@@ -2,6 +2,7 @@
 # A restore of v2 keys gives the cluster and every member a new ID, although the etcdctl of 3.5 keeps the old ones.
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
+accept locks-go-back
 
 ids() { cluster_id m1 && curl -fsS -m 2 "$(endpoint m1)/v2/members" | jq -r '.members[].id'; }
 

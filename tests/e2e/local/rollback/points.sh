@@ -6,6 +6,7 @@
 # runs: first
 . "$(dirname "$0")/../../../prelude.sh"
 use_support rollback
+accept revisions-go-back
 
 # up_and_back FROM TO API
 up_and_back() {

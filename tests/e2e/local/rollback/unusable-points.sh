@@ -4,6 +4,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
+accept locks-go-back revisions-go-back
 
 # refused_points TEXT [TO CURRENT]
 refused_points() {

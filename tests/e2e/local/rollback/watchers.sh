@@ -40,10 +40,11 @@ use_members_spec watchers 3.5.37 'verify = "hash"' 'settings = { snapshot-count 
 run_expect 0 quorate apply -auto-approve
 upgrade_under_writes 3.6.18
 
-log "rollback points"
+log "rollback points, in a run that is killed and finished"
 lease=$(ctl m1 lease grant 600 | cut -d ' ' -f 2)
 ctl m1 put --lease "$lease" /leader today
-run_expect 0 "$QUORATE" -chdir="$SPEC" rollback -points -auto-approve
+kill_at outcome replace-binary rollback -points
+run_expect 0 "$QUORATE" -chdir="$SPEC" rollback -auto-approve
 assert_contains "$OUT" "Bumped: revisions"
 assert_contains "$OUT" "Stays: leases, members, addresses, certificates, users, options, paths and tools"
 at_version 3.5.37
@@ -70,6 +71,7 @@ kill_at outcome replace-binary rollback -points
 rm -r "$SPEC/.quorate"
 run_expect 0 quorate rollback -auto-approve
 at_version 3.6.18
+assert_at_most "$(revision m1)" "$((seen + 1600000000))" "the revision, which one bump must not double"
 apply 3.6.18 -replace=m2
 must_reload "$seen" "before 25"
 

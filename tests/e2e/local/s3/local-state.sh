@@ -4,6 +4,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support s3
+accept locks-go-back revisions-go-back
 
 all_data() { data_v2 "$(endpoint m1)" && data_v3; }
 # restores ARG...: changes the data, and checks that the restore brings it back.

@@ -171,7 +171,7 @@ several_rungs() {
   ctl_each 3.4.23 <<<"auth disable"
   declare_client
   run_expect 0 quorate restore -dry-run -var release=3.4.23 "$BACKUP"
-  assert_contains "$OUT" "authentication is on in the backup"
+  assert_not_contains "$OUT" users-go-back
   CTL_USER='' ctl_each 3.4.23 <<<"auth enable"
   declare_user root
   ctl_each 3.4.23 <<<"put data/1 overwritten"

@@ -2,6 +2,7 @@
 # The temporary etcds of a v2 backup and its restore open no port that gives a key to a client without a certificate.
 # suite: full
 . "$(dirname "$0")/../../../prelude.sh"
+accept revisions-go-back
 
 # Prints the TCP addresses on which this spec's temporary etcds listen in this machine's network.
 temporary_listeners() {

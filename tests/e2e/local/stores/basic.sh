@@ -3,6 +3,7 @@
 # race for the lock, and a restore. Runs the commands of the how-to pages on shared state and encryption.
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pages store
+accept revisions-go-back
 
 start_store
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32

@@ -3,6 +3,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
+accept revisions-go-back
 
 version=3.6.18
 "$TESTS/fixtures/release-dir" "$RELEASES" "$version"

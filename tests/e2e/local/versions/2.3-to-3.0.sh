@@ -4,6 +4,7 @@
 # for two members, for one, and when that is killed halfway.
 # suite: full
 . "$(dirname "$0")/../../../prelude.sh"
+accept revisions-go-back
 
 # Asks the first member that responds.
 members_listed() {

@@ -40,7 +40,7 @@ each_version() {
   for member in m1 m2 m3; do wait_for 20 "$member responds" responds "$member"; done
   for member in m1 m2 m3; do curl -fsS -m 2 "$(endpoint "$member")/version" | jq -r ".$1"; done | sort | uniq -c | sed 's/^ *//' | paste -sd' '
 }
-backup_tools() { jq -r .tools_version "$(find "$SPEC/.quorate/backups" -name manifest.json | sort | tail -n 1)"; }
+backup_tools() { jq -r .tools_version "$(find "$SPEC/.quorate/backups" -name manifest.json -printf '%h\n' | sort | tail -n 1)/manifest.json"; }
 
 # with_option MEMBER OPTION CMD...: runs CMD while the member has OPTION, as if it was set manually.
 with_option() {
