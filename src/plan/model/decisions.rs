@@ -49,10 +49,12 @@ impl Plan {
     pub(crate) fn require_decided(&self, command: impl Fn() -> Invocation) -> Result<(), Vec<Refusal>> {
         let refuse = |note: &Note| {
             let rule = note.plan_rule().map(|rule| &rule.definition().rule);
-            let safer_way = rule.map(|rule| note.fix_or(rule.fix));
-            note.clone()
+            let mut refusal = note
+                .clone()
                 .expected(rule.map(|rule| rule.why.trim_end_matches('.')).unwrap_or_default())
-                .fixes(safer_way.into_iter().chain([fix!("To go ahead all the same, run ", command())]))
+                .or_fix(|| rule.map(|rule| (rule.fix)()).unwrap_or_default());
+            refusal.extend_fix(fix!(". If you accept the risk, run ", command()));
+            refusal
         };
         let refusals: Vec<Refusal> = self.open_decisions().map(refuse).collect();
         if refusals.is_empty() { Ok(()) } else { Err(refusals) }

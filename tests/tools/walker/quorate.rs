@@ -58,7 +58,7 @@ impl Ran {
 
     /// Returns the options that a refusal for decisions asks for.
     fn open_decisions(&self) -> Vec<&str> {
-        if self.succeeded() || self.has_started_run() || !self.says("If you accept that") {
+        if self.succeeded() || self.has_started_run() || !self.says("Refused:") {
             return Vec::new();
         }
         let options = self.output.split_whitespace().filter(|word| word.starts_with("-accept="));

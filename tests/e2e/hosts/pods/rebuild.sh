@@ -42,7 +42,7 @@ host_block 1 | on_host h2 sh -e
 wait_for 30 "the kubelet runs" on_host h2 pgrep -x kubelet
 run_expect 0 "${IN_NET[@]}" env -C "$SPEC" "$QUORATE" restore -auto-approve -accept=backup-unproved -accept=old-members-stopped -age-key=key.txt "$BACKUP"
 OUT=$(sed -n '/^Cluster/,/^Plan:/p; /^Plan:/q' <<<"$OUT" && echo … && grep '^Done' <<<"$OUT" | tail -n 1)
-page_shows how-to/rebuild#restore "quorate restore -age-key=key.txt $BACKUP" '/kubernetes\/pki\/[^e]/'
+page_shows how-to/rebuild#restore "quorate restore -accept=backup-unproved -accept=old-members-stopped -age-key=key.txt $BACKUP" '/kubernetes\/pki\/[^e]/'
 host_block 2 | on_host h2 sh -e
 
 on_host h2 'cat >old.conf' <"$WORK/kubeconfig"
