@@ -34,7 +34,7 @@ done
 wait "${destroying[@]}"
 # It cannot read its keys back.
 stop_writer load 3
-run_expect 0 quorate restore -to-time=latest -bump-revision=0 -auto-approve
+run_expect 0 quorate restore -to-time=latest -bump-revision=0 -accept=users-go-back -auto-approve
 restored=$(revision)
 assert_at_most "$safe" "$restored" "the revision of two seconds before the end"
 as_root get '' --from-key --keys-only | sort -u >"$WORK/restored"

@@ -86,7 +86,9 @@ plan_shown rewrite-settings 'settings = { snapshot-count = 5000 }' 'settings_pol
 
 run_shown backups 0 "quorate backup" '/^  checked /,$'
 BACKUP=$(basename "$(find "$SPEC/.quorate/backups" -name manifest.json -printf '%h\n')")
+etcdctl_at "127.0.0.1:$(sed -n 's/.*m1_client = \([0-9]*\).*/\1/p' "$SPEC/test.auto.hclvars")" put mistake yes
 run_shown restore 0 "quorate restore ID"
+run_documented backups 0 "quorate restore latest"
 run_documented restore 0 "quorate restore -from-scratch BACKUP"
 
 stop_manually m2

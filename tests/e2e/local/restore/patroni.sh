@@ -81,7 +81,8 @@ forget_logs
 log "an upgrade, a defragmentation and a replacement"
 apply "$new"
 run_expect 0 quorate rollback -points -dry-run -var "release=$new"
-assert_contains "$OUT" "Decision: The leases and their keys go back"
+assert_contains "$OUT" "Stays: leases, "
+assert_not_contains "$OUT" "Decision:"
 run_expect 0 quorate defrag -auto-approve -var "release=$new"
 apply "$new" -replace=m1
 primary_stays 1 2
