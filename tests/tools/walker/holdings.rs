@@ -61,7 +61,7 @@ impl Walk<'_> {
         let Some(id) = after_hint.split_whitespace().skip_while(|word| *word != "restore").nth(1) else {
             return Err(FailureKind::WentBack.because("the restore names no backup of what it has replaced"));
         };
-        let plan = self.quorate.run(&["restore", "-dry-run", &format!("-key={key}"), id])?;
+        let plan = self.quorate.run(&["restore", "-dry-run", &format!("-key={key}"), id.trim_end_matches('`')])?;
         if plan.says("1 key to create") {
             return Ok(());
         }
