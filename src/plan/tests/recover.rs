@@ -11,7 +11,7 @@ use crate::plan::model::{Plan, Refusal};
 use crate::plan::preconditions::needs::{Gathered, Need, NoPlan, PlanResult, Proof, ProofVerdict};
 use crate::plan::testing::member_id;
 use crate::units::{ClusterId, Problem, RaftIndex, Revision};
-use crate::view::{Style, plan_text};
+use crate::view::{Style, decision_text, plan_text};
 
 const ALL_STEPS_FROM_M1: &str = "stop m1, copy m1, stop m2, stop m3, force m1, retire m2, retire m3, backup m1, create m2, join m2, create m3, join m3";
 
@@ -308,7 +308,7 @@ fn newer_log_decision(backups: Result<Vec<KnownBackup>, Problem>, database: Opti
         recover::decide(input, &request, &gathered)
     });
     let plan = plan.unwrap();
-    plan.open_decisions().find(|note| note.rule == "log-is-newer").map(|note| note.paragraph().to_plain_text())
+    plan.open_decisions().find(|note| note.rule == "log-is-newer").map(|note| decision_text(&plan, &note.rule))
 }
 
 #[test]

@@ -17,7 +17,7 @@ use crate::plan::{Creation, Input};
 use crate::runtime::Templates;
 use crate::units::timestamp::time;
 use crate::units::{Bytes, Revision, Sha256};
-use crate::view::{Style, refusals_text};
+use crate::view::{Style, decision_text, refusals_text};
 
 pub(super) const RUN: &str = "20260103T000000Z-0badcafe";
 
@@ -574,7 +574,7 @@ fn kubernetes_snapshot(taken_on: &str, bump_revision: Option<u64>) -> RestoreSou
 
 fn revision_warning(case: &RestoreCase) -> Option<String> {
     let plan = case.plan().unwrap();
-    plan.decisions().find(|note| note.rule == "revisions-go-back").map(|note| note.paragraph().to_plain_text())
+    plan.decisions().find(|note| note.rule == "revisions-go-back").map(|note| decision_text(&plan, &note.rule))
 }
 
 #[test]
