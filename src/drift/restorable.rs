@@ -25,13 +25,21 @@ pub(super) fn check(
         Err(why) => Err(why.clone()),
         Ok(outlook) => {
             let (findings, others) = split_gaps(&input.cluster.backup, &outlook.on_empty_hosts);
-            advice = others;
-            obstacles_in_place(input, &outlook.in_place).map(|obstacles| [obstacles, findings].concat())
+            let (uncertain, obstacles): (Vec<_>, Vec<_>) =
+                outlook.in_place.iter().cloned().partition(|obstacle| may_go_away(input, obstacle));
+            advice = [uncertain, others].concat();
+            obstacles_in_place(input, &obstacles).map(|obstacles| [obstacles, findings].concat())
         }
     };
     advice.extend(outlook.iter().flat_map(|outlook| outlook.kept_elsewhere.clone()));
     judge.record(Check::RestorePossible, None, judged);
     fixes::as_advice(input, Check::RestorePossible, advice)
+}
+
+/// A restore leaves out the history if that makes the data fit the quota, but the manifest has only the whole size. So that is
+/// advice, unless the spec asks for backups to be checked.
+fn may_go_away(input: &Input<'_>, obstacle: &Problem) -> bool {
+    obstacle.subject == PlanRule::QuotaRoom.definition().rule.name && input.policy.backup.is_none()
 }
 
 /// For a backup of an unsuitable version, a restore advises declaring another one. A running cluster needs a new backup instead.

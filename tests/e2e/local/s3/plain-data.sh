@@ -64,6 +64,7 @@ assert_eq "$(json "$WORK/OUT" '.drift.findings[] | select(.check == "encryption-
 
 log "a repair goes on, and its backup can be restored"
 lose_data m3
+wait_for 30 "a write without m3" ctl m1 put elected yes
 run_expect 0 quorate apply -auto-approve -replace=m3
 ctl m1 del password >/dev/null
 run_expect 0 quorate restore -auto-approve -bump-revision=1000 "$(withheld)"
