@@ -36,6 +36,7 @@ pub mod for_tests;
 mod formats;
 #[cfg(any(test, feature = "fuzz"))]
 mod fuzzing;
+mod git_ignore;
 mod health;
 mod host;
 mod import;

@@ -3,7 +3,7 @@
 # member.
 
 cluster "new" {
-  version = "3.2.32"
+  version = "3.6.18"
 
   connection "ssh" {
     user = "root"
@@ -13,6 +13,17 @@ cluster "new" {
     unit    = "etcd.service"
     user    = "etcd"           # Created if it does not exist.
     bin_dir = "/usr/local/bin" # etcd and etcdctl go here.
+  }
+
+  # Create these files with `quorate cert init`.
+  certificates {
+    ca_cert = file("ca.pem")
+    ca_key  = file("ca-key.pem")
+
+    peer {
+      ca_cert = file("ca-peer.pem")
+      ca_key  = file("ca-peer-key.pem")
+    }
   }
 
   member "m1" {

@@ -7,9 +7,23 @@ variable "members" {
 cluster "prod" {
   version = "3.6.18"
 
+  # If clients find the members through DNS or a load balancer, one run may replace all machines:
+  # accept = ["endpoints-replaced"]
+
   connection "ssh" {
     user   = "deploy"
     become = "sudo"
+  }
+
+  # Create these files with `quorate cert init`.
+  certificates {
+    ca_cert = file("ca.pem")
+    ca_key  = file("ca-key.pem")
+
+    peer {
+      ca_cert = file("ca-peer.pem")
+      ca_key  = file("ca-peer-key.pem")
+    }
   }
 
   rollout {

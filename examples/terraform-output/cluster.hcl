@@ -16,6 +16,17 @@ cluster "prod" {
     become = "sudo"
   }
 
+  # Create these files with `quorate cert init`.
+  certificates {
+    ca_cert = file("ca.pem")
+    ca_key  = file("ca-key.pem")
+
+    peer {
+      ca_cert = file("ca-peer.pem")
+      ca_key  = file("ca-peer-key.pem")
+    }
+  }
+
   rollout {
     min_members = 3 # refuses a partial list
   }

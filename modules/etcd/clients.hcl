@@ -1,11 +1,14 @@
 # Changes that can lock out a client while the cluster stays healthy. They may come with any release.
 #
 # `in` has the releases with the new behavior. A plan warns if it takes a member into that range, and `when` is met.
+# With `likely`, it asks for a decision instead. `patroni` is the first release of Patroni that copes with the change.
 # Go's defaults for TLS follow the `go` line of etcd's go.mod.
 
 client_change "login-for-members-and-leases" {
   in      = "3.4.42..3.4, 3.5.28..3.5, 3.6.9+"
   when    = "auth"
+  likely  = true
+  patroni = "4.1.1"
   what    = "Listing members and renewing a lease need a login, and compaction needs the root role."
   why     = "These calls were open to any client, which was a security flaw (CVE-2026-33413)."
   fix     = "First update the clients that ask for the member list before they log in, such as Patroni before 4.1.1. Give a client that compacts the root role."

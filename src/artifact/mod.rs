@@ -93,8 +93,7 @@ pub async fn in_cache(
     found
 }
 
-/// Returns a release from the cache, or fetches it from the first of `sources` that has it. `known` maps an upstream
-/// file name to its digest in quorate's built-in knowledge, if there is one.
+/// Returns a release from the cache, or fetches it from the first of `sources` that has it.
 ///
 /// Also reports whether the cache had to be believed.
 pub(crate) async fn find(
@@ -102,10 +101,10 @@ pub(crate) async fn find(
     version: &Version,
     platform: &Platform,
     cache: &Path,
-    known: impl Fn(&str) -> Option<Sha256>,
+
     progress: &(dyn Fn(Fetched) + Send + Sync),
 ) -> Result<Found, ArtifactError> {
-    let found = Search::new(version, platform, cache).run(sources, &known, progress).await;
+    let found = Search::new(version, platform, cache).run(sources, progress).await;
     DIGESTS.save(cache);
     found
 }

@@ -68,14 +68,14 @@ impl<'a> Search<'a> {
     pub(super) async fn run(
         &self,
         sources: &[ReleaseSource],
-        known: &dyn Fn(&str) -> Option<Sha256>,
+
         progress: &(dyn Fn(Fetched) + Send + Sync),
     ) -> Result<Found, ArtifactError> {
         if !self.platform.is_known() {
             return Err(ArtifactError::UnknownPlatform(self.platform.clone()));
         }
         let all: Vec<_> =
-            sources.iter().map(|source| ResolvedSource::new(source, self.version, self.platform, known)).collect();
+            sources.iter().map(|source| ResolvedSource::new(source, self.version, self.platform)).collect();
         let declared: Vec<_> = all.iter().flatten().cloned().collect();
         let impatient =
             Search { client: self.client.clone(), download_limits: self.download_limits.impatient(), ..*self };
@@ -123,7 +123,7 @@ impl<'a> Search<'a> {
     }
 
     pub(super) async fn in_cache(&self, sources: &[ReleaseSource]) -> Option<Release> {
-        let all = sources.iter().map(|source| ResolvedSource::new(source, self.version, self.platform, &|_| None));
+        let all = sources.iter().map(|source| ResolvedSource::new(source, self.version, self.platform));
         let all: Vec<_> = all.flatten().collect();
         match self.find_cached(&all, WebSums::Remembered).await.ok()? {
             Cached::Nothing => None,
@@ -328,6 +328,10 @@ impl<'a> Search<'a> {
             Sums::Optional(url) | Sums::Declared(Location::Web(url)) => {
                 self.expected_by_web(wanted, url, web_sums).await
             }
+            Sums::Guessed(url) => match self.expected_by_web(wanted, url, web_sums).await {
+                Ok(listed @ Expected::Digest(..)) => Ok(listed),
+                _ => Ok(Expected::Any),
+            },
             Sums::Declared(Location::File(path)) => {
                 let sums_name = path.display().to_string();
                 match read_sums(path, self.download_limits.sums).await {
@@ -345,7 +349,7 @@ impl<'a> Search<'a> {
         web_sums: WebSums,
     ) -> Result<Expected, ArtifactError> {
         let entry = SumsEntry { sums: redact_url(url), archive: wanted.name.clone() };
-        let is_optional = matches!(wanted.sums, Sums::Optional(_));
+        let is_optional = matches!(wanted.sums, Sums::Optional(_) | Sums::Guessed(_));
         match (web_sums, DIGESTS.listing(&entry)) {
             (WebSums::Fetched, _) => {}
             (_, Some(Listed::Digest(digest))) => return Ok(Expected::Digest(digest, Verification::Sums)),

@@ -48,7 +48,7 @@ async fn search(cache: &Path, sources: &[ReleaseSource], platform: &Platform) ->
         download_limits: bounds,
         limits: Limits::default(),
     };
-    search.run(sources, &|_| None, &|_| {}).await
+    search.run(sources, &|_| {}).await
 }
 
 fn source(url: &str) -> UrlSource {

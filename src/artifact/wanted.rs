@@ -32,17 +32,17 @@ pub(super) enum Sums {
     None,
     /// A file that may be missing, because upstream publishes none before 3.4.1.
     Optional(Url),
+    /// The place where a mirror of upstream would have one. Any other server may answer with anything.
+    Guessed(Url),
     Declared(Location),
 }
 
 impl ResolvedSource {
-    /// Resolves `source`. `known` maps an upstream file name to its digest in quorate's built-in knowledge, if there is
-    /// one. An error holds the source's name and why its declaration is invalid.
+    /// Resolves `source`. An error holds the source's name and why its declaration is invalid.
     pub(super) fn new(
         source: &ReleaseSource,
         version: &Version,
         platform: &Platform,
-        known: &dyn Fn(&str) -> Option<Sha256>,
     ) -> Result<Self, (String, String)> {
         let mut wanted = match source {
             ReleaseSource::Upstream => {
@@ -55,12 +55,9 @@ impl ResolvedSource {
                 return Err((name, format!("no reachable host can pull it for {platform}")));
             }
         };
-        if let (true, Location::Web(url)) = (source.is_upstream(), &wanted.place) {
-            wanted.pin = wanted.pin.or_else(|| known(&format!("{}.tar.gz", top_dir(version, platform))));
-            if wanted.sums == Sums::None {
-                let sums = url.join("SHA256SUMS").map_err(|error| (wanted.name.clone(), error.to_string()))?;
-                wanted.sums = Sums::Optional(sums);
-            }
+        if let (Sums::None, Location::Web(url)) = (&wanted.sums, &wanted.place) {
+            let sums = url.join("SHA256SUMS").map_err(|error| (wanted.name.clone(), error.to_string()))?;
+            wanted.sums = if source.is_upstream() { Sums::Optional(sums) } else { Sums::Guessed(sums) };
         }
         Ok(wanted)
     }
@@ -141,21 +138,17 @@ mod tests {
     }
 
     fn wanted(source: UrlSource) -> Result<ResolvedSource, (String, String)> {
-        ResolvedSource::new(&ReleaseSource::Url(source), &Version::new(3, 2, 32), &Platform::linux("amd64"), &|_| None)
+        ResolvedSource::new(&ReleaseSource::Url(source), &Version::new(3, 2, 32), &Platform::linux("amd64"))
     }
 
     #[test]
     fn upstream_uses_the_official_release_url() {
-        let digest = Sha256::of(b"x");
-        let known = |file: &str| (file == "etcd-v3.2.32-linux-arm64.tar.gz").then_some(digest);
         let version = Version::new(3, 2, 32);
-        let wanted =
-            ResolvedSource::new(&ReleaseSource::Upstream, &version, &Platform::linux("arm64"), &known).unwrap();
+        let wanted = ResolvedSource::new(&ReleaseSource::Upstream, &version, &Platform::linux("arm64")).unwrap();
         assert_eq!(
             wanted.name,
             "https://github.com/etcd-io/etcd/releases/download/v3.2.32/etcd-v3.2.32-linux-arm64.tar.gz"
         );
-        assert_eq!(wanted.pin, Some(digest));
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Records the checks of each member: those of its health, and whether it matches the spec and would survive a restart.
 
+use super::restart::unless_untried;
 use crate::diff::{Aspect, Diff};
 use crate::drift::judge::Judge;
 use crate::drift::memory::format_duration;
@@ -46,10 +47,14 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>
     record(Check::OptionsUnchanged, options);
     record(Check::DataDirAsDeclared, compared(Aspect::DataDir));
     record(Check::NextStart, next_start(input, member));
-    record(Check::CertificateReadable, certificates(member, readable));
+    record(
+        Check::CertificateReadable,
+        unless_untried(Check::CertificateReadable, member, certificates(member, readable)),
+    );
     record(Check::CertificateValid, certificates(member, valid));
     // It needs the same files, so it is unknown or does not apply in the same cases.
-    record(Check::CaAtNextStart, certificates(member, |_| None).and(one(at_next_start(survey, member))));
+    let at_next_start = certificates(member, |_| None).and(one(at_next_start(survey, member)));
+    record(Check::CaAtNextStart, unless_untried(Check::CaAtNextStart, member, at_next_start));
     record(Check::CertificateLasts, certificates(member, |certificate| expires_soon(input, certificate)));
 }
 

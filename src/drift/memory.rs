@@ -144,7 +144,9 @@ fn last_run(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
         // manual ones.
         let text = Problem::new(
             "the state that the last run left has been accepted",
-            format!("run {id} {how}; all members now match the spec, but their startup options have not been accepted"),
+            format!(
+                "run {id} {how}; the members have the declared version, but their startup options have not been accepted"
+            ),
         );
         let accept = fix!("run ", quorate!("apply"), ", which accepts the members as they are if it has nothing to do");
         // A paused restart, reboot or defragmentation leaves no difference from the spec, so `apply` would abandon it.

@@ -2,6 +2,7 @@
 
 use crate::drift::judge::Judge;
 use crate::drift::{Check, Input, Outcome};
+use crate::facts::inventory::Untried;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::health::{Judged, NotMade, member};
 use crate::plan::model::Refusal;
@@ -65,8 +66,24 @@ impl RestartBlockers {
             }
         }
         for (check, refusals) in by_check {
-            judge.record(check, Some(member.view), judged(check, member, refusals));
+            judge.record(check, Some(member.view), unless_untried(check, member, judged(check, member, refusals)));
         }
+    }
+}
+
+/// A check that has found nothing is unknown if a part of it could not be tried.
+pub(super) fn unless_untried(check: Check, member: &SurveyedMember<'_>, judged: Judged) -> Judged {
+    let has_certificates = member.facts().is_some_and(|facts| !facts.certificates.is_empty());
+    let is_part = |untried: &&Untried| match untried {
+        Untried::Access => check == Check::StartPermitted || (check == Check::CertificateReadable && has_certificates),
+        Untried::Key { .. } => check == Check::CertificateReadable,
+        Untried::PeerTrust { .. } => check == Check::CaAtNextStart,
+        Untried::Proxy { .. } => check == Check::ProxySparesPeers,
+    };
+    let problems = judged?;
+    match member::host(member)?.vitals.untried.iter().find(is_part) {
+        Some(untried) if problems.is_empty() => Err(NotMade::unknown(untried.to_string())),
+        _ => Ok(problems),
     }
 }
 

@@ -11,10 +11,14 @@ use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio::io::AsyncWriteExt as _;
 use tokio_rustls::TlsConnector;
 
+use super::Dialer;
 use super::{TlsAccess, tls};
 use crate::erased::Order as _;
 use crate::host::Host;
 use crate::pki::Certificate;
+use rustls::version::{TLS12, TLS13};
+use rustls::{AlertDescription, SupportedProtocolVersion};
+use tokio::io::AsyncReadExt as _;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -54,27 +58,68 @@ pub(crate) async fn handshake(
     (address, port): &(String, u16),
     identity: Option<&TlsAccess>,
 ) -> Option<Handshake> {
-    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
-    let pair = identity.and_then(|access| access.cert_pem.as_ref().zip(access.key_pem.as_ref()));
-    let recorder = Arc::new(Recorder {
-        identity: pair.and_then(|(cert, key)| tls::client_identity(cert, key, &provider).ok()),
-        schemes: provider.signature_verification_algorithms.supported_schemes(),
-        presented: OnceLock::new(),
-        accepted: OnceLock::new(),
-    });
-    let builder = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions().ok()?;
-    let config = builder
-        .dangerous()
-        .with_custom_certificate_verifier(recorder.clone())
-        .with_client_cert_resolver(recorder.clone());
+    let pair = identity.and_then(|access| access.cert_pem.as_deref().zip(access.key_pem.as_deref()));
+    let (connector, recorder) = connector(pair, rustls::DEFAULT_VERSIONS)?;
     // An address sends no server name, which is the case in which old versions do not reload their certificate.
     let name = ServerName::try_from("127.0.0.1").ok()?;
     let stream = host.dial(address, *port, TIMEOUT).await.ok()?;
-    let exchange = async { TlsConnector::from(Arc::new(config)).connect(name, stream).await?.shutdown().await };
+    let exchange = async { connector.connect(name, stream).await?.shutdown().await };
     // Everything of interest arrives before the member can reject the connection.
     let _ = tokio::time::timeout(TIMEOUT, exchange).await;
     let accepted = recorder.accepted.get().filter(|subjects| !subjects.is_empty()).cloned();
     Some(Handshake { presented: recorder.presented.get()?.clone(), accepted })
+}
+
+/// Returns whether a port accepts a certificate with its key, or `None` if that does not show.
+pub(crate) async fn accepts(dial: &Dialer, identity: (&str, &str)) -> Option<bool> {
+    // In TLS 1.2 the end of the handshake is the answer. In 1.3 it takes a request, which etcd drops without an answer if it
+    // comes from another address than the certificate's.
+    let attempts = async {
+        for version in [&TLS12, &TLS13] {
+            let (connector, recorder) = connector(Some(identity), &[version])?;
+            recorder.identity.as_ref()?;
+            let stream = dial().await.ok()?;
+            let name = ServerName::try_from("127.0.0.1").ok()?;
+            let exchange = async {
+                let mut stream = connector.connect(name, stream).await?;
+                if version == &TLS13 {
+                    // The alert can be read even if the write fails.
+                    let _ = stream.write_all(b"GET /version HTTP/1.0\r\n\r\n").await;
+                    stream.read_u8().await?;
+                }
+                Ok::<_, std::io::Error>(())
+            };
+            let Err(error) = exchange.await else { return Some(true) };
+            match tls::tls_cause(&error)? {
+                Error::AlertReceived(AlertDescription::UnknownCA | AlertDescription::BadCertificate) => {
+                    return Some(false);
+                }
+                _ => continue,
+            }
+        }
+        None
+    };
+    tokio::time::timeout(TIMEOUT, attempts).await.ok()?
+}
+
+/// Returns a client that verifies nothing, and records what the server sends.
+fn connector(
+    identity: Option<(&str, &str)>,
+    versions: &[&'static SupportedProtocolVersion],
+) -> Option<(TlsConnector, Arc<Recorder>)> {
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+    let recorder = Arc::new(Recorder {
+        identity: identity.and_then(|(cert, key)| tls::client_identity(cert, key, &provider).ok()),
+        schemes: provider.signature_verification_algorithms.supported_schemes(),
+        presented: OnceLock::new(),
+        accepted: OnceLock::new(),
+    });
+    let builder = ClientConfig::builder_with_provider(provider).with_protocol_versions(versions).ok()?;
+    let config = builder
+        .dangerous()
+        .with_custom_certificate_verifier(recorder.clone())
+        .with_client_cert_resolver(recorder.clone());
+    Some((TlsConnector::from(Arc::new(config)), recorder))
 }
 
 #[derive(Debug)]

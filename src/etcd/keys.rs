@@ -83,6 +83,14 @@ impl Client {
         Ok(keys)
     }
 
+    /// Returns the first keys that begin with `dir` and a slash.
+    pub(crate) async fn keys_below(&self, dir: &str, limit: i64) -> Result<Vec<pb::KeyValue>, EtcdError> {
+        // The digit follows the slash in ASCII.
+        let (key, range_end) = (format!("{dir}/").into_bytes(), format!("{dir}0").into_bytes());
+        let request = pb::RangeRequest { key, range_end, limit, ..Default::default() };
+        Ok(self.range("Range (keys of clients)", request, self.deadline()).await?.kvs)
+    }
+
     /// Returns the seconds that a lease was granted for, or `None` if it has expired or was revoked.
     pub(crate) async fn lease_ttl(&self, id: i64) -> Result<Option<i64>, EtcdError> {
         let response = self.call(rpc::LEASE_TIME_TO_LIVE, pb::LeaseTimeToLiveRequest { id }).await?;

@@ -59,6 +59,7 @@ mod tests;
 
 #[cfg(test)]
 pub use error::Denial;
+
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -74,7 +75,7 @@ pub(crate) use compare::{Comparison, KeyMismatch, PageMismatch, compare_copy, co
 pub(crate) use edit::DatabaseEdit;
 pub(crate) use error::quote_untrusted;
 pub use error::{EtcdError, NOT_FOR_LEARNERS};
-pub(crate) use handshake::{Handshake, handshake};
+pub(crate) use handshake::{Handshake, accepts, handshake};
 pub(crate) use history::History;
 #[cfg(test)]
 pub(crate) use history::empty_database;
@@ -86,6 +87,7 @@ pub use login::Login;
 pub(crate) use members::MemberRequest;
 pub(crate) use metrics::Metrics;
 pub(crate) use pb::KeyValue as Record;
+pub(crate) use snapshot_db::is_from_patroni;
 pub(crate) use snapshot_db::{KeyScan, SnapshotDb, SnapshotRevisions};
 pub use types::{Alarm, HashKv, ListedMember};
 pub use v2tree::{V2Key, V2Tree};

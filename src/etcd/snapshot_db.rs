@@ -51,7 +51,7 @@ fn is_from_kubernetes(key: &[u8], value: &[u8]) -> bool {
 }
 
 /// Whether a record looks like the one with which a node of Patroni announces itself.
-fn is_from_patroni(key: &[u8], value: &[u8]) -> bool {
+pub(crate) fn is_from_patroni(key: &[u8], value: &[u8]) -> bool {
     value.starts_with(b"{")
         && memmem::find(key, b"/members/").is_some()
         && memmem::find(value, b"\"api_url\"").is_some()

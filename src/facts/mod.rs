@@ -2,6 +2,7 @@
 
 pub(crate) mod auth;
 pub(crate) mod boot;
+pub(crate) mod clients;
 pub(crate) mod data_move;
 pub(crate) mod data_swap;
 pub(crate) mod holds;

@@ -34,6 +34,7 @@ pub struct MemberPod {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct SetFacts {
+    pub uid: String,
     pub manager: Option<SetManager>,
     /// The names of the pods that it is to have.
     pub pods: Vec<String>,

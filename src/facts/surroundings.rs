@@ -50,25 +50,29 @@ impl RunnerFault {
 /// The variables by which Go chooses a proxy. etcd also uses it between members.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Proxies {
-    for_http: bool,
-    for_https: bool,
+    for_http: String,
+    for_https: String,
     exceptions: String,
 }
 
 impl Proxies {
     pub fn set(&mut self, name: &str, value: &str) {
         match name.to_ascii_uppercase().as_str() {
-            "HTTP_PROXY" => self.for_http = !value.is_empty(),
-            "HTTPS_PROXY" => self.for_https = !value.is_empty(),
+            "HTTP_PROXY" => value.clone_into(&mut self.for_http),
+            "HTTPS_PROXY" => value.clone_into(&mut self.for_https),
             "NO_PROXY" => value.clone_into(&mut self.exceptions),
             _ => {}
         }
     }
 
+    /// Returns the variable's value without its login, whether or not the URL is an exception.
+    pub fn proxy_for(&self, url: &str) -> &str {
+        if url.starts_with("https:") { &self.for_https } else { &self.for_http }
+    }
+
     pub fn divert(&self, url: &str) -> bool {
         let Ok(uri) = url.parse::<http::Uri>() else { return false };
-        let has_proxy = if uri.scheme_str() == Some("https") { self.for_https } else { self.for_http };
-        if !has_proxy || self.exceptions.trim() == "*" {
+        if self.proxy_for(url).is_empty() || self.exceptions.trim() == "*" {
             return false;
         }
         // Go also allows a port and `*.`, and always exempts the loopback addresses.

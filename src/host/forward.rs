@@ -107,6 +107,26 @@ impl Host {
         self.ssh().is_some_and(|(ssh, _)| ssh.dials_directly)
     }
 
+    /// Whether a connection from [`Self::dial`] really comes from the host.
+    pub(crate) fn relays_connections(&self) -> bool {
+        !self.dials_directly() && !matches!(self.link(), Link::Pod(_))
+    }
+
+    /// Connects to a port of the member on this host, by way of its peer's host `from`. A pod is reached through the API server instead.
+    pub(crate) async fn dial_from(
+        &self,
+        from: &Self,
+        (address, port): (&str, u16),
+        deadline: Duration,
+    ) -> io::Result<Box<dyn ByteStream>> {
+        match self.link() {
+            Link::Pod(helper) => {
+                Ok(Box::new(helper.set.namespace.forward(&helper.member, port).await.map_err(io::Error::other)?))
+            }
+            Link::Local | Link::Ssh(_) => from.dial(address, port, deadline).await.map_err(io::Error::other),
+        }
+    }
+
     async fn dial_from_controller(
         &self,
         ssh: &Ssh,

@@ -14,6 +14,7 @@ mod draft;
 pub(crate) mod external;
 pub(crate) mod fallback;
 mod listed;
+mod offers;
 mod pin;
 mod runner;
 mod settings;

@@ -24,7 +24,7 @@ struct Entry {
 /// Returns a spec that observes the pods, whose members are not known yet.
 pub(crate) fn draft(import: &SetImport<'_>, pods: &[String]) -> String {
     let entries: Vec<Entry> = pods.iter().map(|pod| Entry { name: pod.clone(), address: pod.clone() }).collect();
-    cluster_block(import, &Version::new(0, 0, 0), &entries)
+    cluster_block(import, &Version::new(0, 0, 0), &entries, "")
 }
 
 /// `pods` is the observation of the [`draft`].
@@ -40,7 +40,7 @@ pub(crate) fn spec(import: &SetImport<'_>, pods: &Inventory) -> Result<String, O
         text.push_str(&format!("# Each command reads Secret {secret}, which the pods use.\n"));
     }
     text.push('\n');
-    text.push_str(&cluster_block(import, version, &entries));
+    text.push_str(&cluster_block(import, version, &entries, &super::offers::accept(pods)));
     Ok(crate::spec::format(&text).unwrap_or(text))
 }
 
@@ -68,10 +68,11 @@ fn entry(view: &MemberView, pods: &Inventory) -> Entry {
     Entry { name: pod.to_owned(), address: pod.to_owned() }
 }
 
-fn cluster_block(import: &SetImport<'_>, version: &Version, entries: &[Entry]) -> String {
+fn cluster_block(import: &SetImport<'_>, version: &Version, entries: &[Entry], offer: &str) -> String {
     let SetImport { request, set, local_files } = import;
     let mut out = password(request);
     out.push_str(&format!("cluster {} {{\n  version = \"{version}\"\n\n", quoted(request.cluster.as_str())));
+    out.push_str(offer);
     out.push_str("  runtime \"statefulset\" {\n");
     out.extend(set.context.iter().map(|context| format!("    context = {}\n", quoted(context))));
     out.push_str(&format!("    namespace = {}\n    name = {}\n", quoted(&set.namespace), quoted(&set.name)));

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::access::{is_data_dir_known, missing_permissions};
 use super::draft::connection_override;
 use super::listed::{MemberList, facts};
+use super::offers;
 use super::settings::{ImportedSettings, select_settings};
 use super::{BecomeSudo, ImportRequest, Obstacles, PASSWORD, Reach, RunBy, Target, version};
 use crate::facts::inventory::{Inventory, MemberView};
@@ -50,6 +51,7 @@ pub(crate) fn write_spec(
         quoted(request.cluster.as_str()),
         quoted(&version.to_string())
     ));
+    out.push_str(&offers::accept(inventory));
     let mut rollout = String::new();
     if version.pre_release().is_some() {
         rollout.push_str("    pre_releases = \"allow\" # otherwise, version must be a final release\n");
@@ -71,7 +73,7 @@ pub(crate) fn write_spec(
     }
     out.push_str(&connection(request));
     out.push('\n');
-    out.push_str(&with_store_dir(&request.run_by, inventory));
+    out.push_str(&runtime_block(&request.run_by, inventory));
     out.push('\n');
     if let Some(url) = &request.release_url {
         // `${version}` and `${arch}` in the URL are intended, so they are not escaped.
@@ -174,19 +176,18 @@ pub(super) fn client_with_local_files(request: &ImportRequest, local: &BTreeMap<
     if lines.is_empty() { lines } else { format!("  client {{\n{lines}  }}\n") }
 }
 
-/// Adds `store_dir` to the runtime block if the default release store is read-only.
-fn with_store_dir(run_by: &RunBy, inventory: &Inventory) -> String {
+fn runtime_block(run_by: &RunBy, inventory: &Inventory) -> String {
     let runtime = run_by.spec_block();
+    let Some(block) = runtime.strip_suffix("  }\n") else { return runtime };
     // Only root can distinguish a read-only file system from missing permissions.
     let mut hosts = inventory.members.iter().filter_map(|view| view.host.known());
-    if !hosts.any(|host| host.store_read_only && !host.unprivileged) {
-        return runtime;
-    }
-    let line = "    store_dir = \"/opt/quorate\" # /usr is read-only: releases are staged here\n";
-    match runtime.strip_suffix("  }\n") {
-        Some(block) if run_by.members_dir().is_none() => format!("{block}{line}  }}\n"),
-        _ => runtime,
-    }
+    let needs_store = run_by.members_dir().is_none() && hosts.any(|host| host.store_read_only && !host.unprivileged);
+    let store = if needs_store {
+        "    store_dir = \"/opt/quorate\" # /usr is read-only: releases are staged here\n"
+    } else {
+        ""
+    };
+    format!("{block}{store}{}  }}\n", offers::update_kubeadm(inventory))
 }
 
 fn write_member(out: &mut String, request: &ImportRequest, list: &MemberList, view: &MemberView, target: &Target) {

@@ -5,6 +5,7 @@ use serde::Deserialize;
 use super::block::Reader;
 use super::error::Problem;
 use super::{Fact, FlawCondition, Knowledge, Versions};
+use crate::units::Version;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ClientChange {
@@ -14,6 +15,10 @@ pub(crate) struct ClientChange {
     pub condition: FlawCondition,
     /// It concerns every cluster and few clients, so a plan only names it.
     pub is_general: bool,
+    /// Many clients are affected, so a plan asks for a decision.
+    pub is_likely: bool,
+    /// The first release of Patroni that is not affected.
+    pub patroni: Option<Version>,
 }
 
 #[derive(Deserialize)]
@@ -24,14 +29,17 @@ struct ClientChangeBody {
     when: FlawCondition,
     #[serde(default)]
     general: bool,
+    #[serde(default)]
+    likely: bool,
+    patroni: Option<Version>,
 }
 
 impl ClientChange {
     pub(super) fn read(mut reader: Reader) -> Result<Self, Problem> {
         let fact = reader.fact()?;
-        let ClientChangeBody { versions, when, general } = reader.rest()?;
+        let ClientChangeBody { versions, when, general, likely, patroni } = reader.rest()?;
         reader.finish()?;
-        Ok(Self { fact, versions, condition: when, is_general: general })
+        Ok(Self { fact, versions, condition: when, is_general: general, is_likely: likely, patroni })
     }
 }
 

@@ -6,6 +6,7 @@ use super::block::Reader;
 use super::error::Problem;
 use super::fact::Fact;
 use super::pattern::Pattern;
+use super::requirement::When;
 use super::requirement::{Hazard, Requirement};
 use super::versions::Versions;
 use crate::units::{Minor, Version};
@@ -46,6 +47,9 @@ pub struct Change {
     /// It applies to nearly every cluster, so a plan lists it among the advisories instead of warning about it.
     #[serde(skip)]
     pub general: bool,
+    /// The condition under which it is likely to lock out clients, so that a plan asks for a decision.
+    #[serde(skip)]
+    pub locks_out: Option<When>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -331,9 +335,10 @@ impl Change {
         let fact = reader.fact()?;
         let targets = targets(&mut reader)?;
         let general = reader.optional("general")?.unwrap_or(false);
+        let locks_out = reader.optional("locks_out")?;
         let affects = reader.rest()?;
         reader.finish()?;
-        Ok(Self { fact, targets, affects, general })
+        Ok(Self { fact, targets, affects, general, locks_out })
     }
 
     /// Returns the options that the change refers to, so that the loader can check that they exist.

@@ -5,6 +5,7 @@ use x509_parser::prelude::{FromDer as _, X509Certificate};
 
 use crate::facts::inventory::{CertificateFacts, Validity};
 use crate::observe::probe_output::File;
+use crate::pki::PrivateKey;
 use crate::units::{Hasher, Sha256, Timestamp};
 
 /// The maximum number of names that are kept for one certificate.
@@ -41,12 +42,14 @@ pub fn facts(option: &str, path: &str, file: Option<&File>, now: Timestamp) -> C
 pub fn add_key_facts(facts: &mut CertificateFacts, path: &str, certificate: Option<&File>, key: Option<&File>) {
     let Some(key) = key else { return };
     let is_match = |certificate: &File| {
-        certificate.public_key.zip(key.public_key).is_none_or(|(of_certificate, of_key)| of_certificate == of_key)
+        certificate.public_key().zip(key.public_key()).is_none_or(|(of_certificate, of_key)| of_certificate == of_key)
     };
     let problem = if key.missing {
         Some(format!("its key {path} does not exist"))
     } else if key.denied.is_some() {
         Some(format!("its key {path}: {}", denied(key)))
+    } else if key.private_key.as_ref().is_some_and(PrivateKey::is_unusable) {
+        Some(format!("its key {path} is encrypted, incomplete or not in PEM format"))
     } else if !certificate.is_none_or(is_match) {
         Some(format!("it does not match its key {path}: the key belongs to another certificate"))
     } else {
@@ -88,7 +91,7 @@ fn digest(files: [&File; 2]) -> Sha256 {
         hash.update([u8::from(file.missing), u8::from(file.denied.is_some())]);
         hash.update((file.content.len() as u64).to_be_bytes());
         hash.update(&file.content);
-        hash.update(file.public_key.map_or([0; 32], |key| key.0));
+        hash.update(file.public_key().map_or([0; 32], |key| key.0));
     }
     hash.finish()
 }
@@ -169,22 +172,26 @@ mod tests {
 
     #[test]
     fn key_must_match_its_certificate() {
-        let keyed = |key: u8| File { public_key: Some(Sha256([key; 32])), ..File::default() };
+        let [own, foreign] =
+            ["own", "foreign"].map(|name| crate::pki::new_ca(name, Default::default(), Timestamp::EPOCH).unwrap());
+        let certificate = File { content: own.certificate.into_bytes(), ..File::default() };
+        let key_file = |pem: &str| File { private_key: Some(PrivateKey::new(pem.as_bytes())), ..File::default() };
         let check = |certificate: &File, key: &File| {
             let mut facts = facts_from(b"");
             facts.problem = None;
             add_key_facts(&mut facts, "/k", Some(certificate), Some(key));
             (facts.problem, facts.sha256)
         };
-        let (problem, digest) = check(&keyed(1), &keyed(1));
+        let (problem, digest) = check(&certificate, &key_file(&own.key.replace('\n', " \r\n")));
         assert_eq!(problem, None);
-        let (other, other_digest) = check(&keyed(1), &keyed(2));
+        let (other, other_digest) = check(&certificate, &key_file(&foreign.key));
         assert!(other.unwrap().contains("does not match its key /k"));
         assert_ne!(digest, other_digest);
-        // Without openssl on the host, the public key is unknown.
-        assert_eq!(check(&keyed(1), &File::default()).0, None);
-        let denied = File { denied: Some("etcd".to_owned()), ..keyed(1) };
-        assert!(check(&keyed(1), &denied).0.unwrap().starts_with("its key /k: the account etcd"));
+        for damaged in ["", &own.key[..80], &own.key.replace("PRIVATE", "ENCRYPTED PRIVATE")] {
+            assert!(check(&certificate, &key_file(damaged)).0.unwrap().contains("incomplete"), "{damaged}");
+        }
+        let denied = File { denied: Some("etcd".to_owned()), ..key_file(&own.key) };
+        assert!(check(&certificate, &denied).0.unwrap().starts_with("its key /k: the account etcd"));
     }
 
     proptest! {

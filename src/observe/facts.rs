@@ -71,7 +71,9 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
     if let Some(facts) = &facts {
         let wal = facts.data_dir.wal_dir.as_ref().and_then(|wal| output.data.get(wal));
         vitals.is_wal_dir_mount_point = wal.is_some_and(|wal| wal.is_mount_point);
-        vitals.peer_identity = super::restart::peer_identity(setup, facts);
+        vitals.peer_identity = super::restart::peer_identity(output, setup, facts);
+        vitals.has_loaded_peer_authorities = super::restart::has_loaded_peer_authorities(output, setup, facts);
+        vitals.untried = super::restart::untried(output, setup, facts);
         vitals.generated_certificates = generated_certificates(output, facts, now);
         vitals.profile = super::profile::of(output, setup, facts, &vitals);
     }

@@ -7,6 +7,7 @@ use crate::facts::data_move::{MOVE_RECORD_FORMAT, MoveRecord};
 use crate::facts::inventory::{Device, DialOutcome, Elsewhere, Limit};
 use crate::observe::records::Record;
 use crate::observe::runtimes::{LaunchRecords, Managed, PodRecords, Unit};
+use crate::pki::{Certificate, PrivateKey};
 use crate::units::{Bytes, Minor, Sha256};
 
 /// The parsed output of the probe on one host.
@@ -91,7 +92,7 @@ const CONTAINER_CGROUPS: [&str; 6] = ["docker", "kubepods", "libpod", "container
 pub struct Process {
     pub pid: u32,
     pub started: u64,
-    /// In seconds since the Unix epoch. Only reported for a member that has a config file.
+    /// In seconds since the Unix epoch.
     pub started_at: Option<u64>,
     /// The inode and path of the database and of a WAL file that it has open. Only reported for a member that has a
     /// config file.
@@ -208,6 +209,8 @@ pub struct Binary {
     pub print: Option<String>,
     /// The file is an ELF binary, not a script.
     pub elf: bool,
+    /// As for a [`File`].
+    pub is_access_untried: bool,
     /// The probing account cannot access its directory.
     pub unseen: bool,
     /// Its directory is not writable.
@@ -229,8 +232,12 @@ pub struct File {
     pub owner: String,
     /// The modification time, in seconds since the Unix epoch.
     pub written_at: Option<u64>,
-    /// The digest of the public key of a certificate or private key.
-    pub public_key: Option<Sha256>,
+    /// When its content or its name has last changed, which unlike `written_at` a copy cannot keep.
+    pub changed_at: Option<u64>,
+    /// The host has no program with which to act as the member's account.
+    pub is_access_untried: bool,
+    /// Set for a key file that could be read.
+    pub private_key: Option<PrivateKey>,
     pub content: Vec<u8>,
     /// The full text of an environment file, if it contains only etcd's variables.
     pub whole: Option<Vec<u8>>,
@@ -554,6 +561,7 @@ impl Binary {
             "read-only" => self.read_only = true,
             "with-etcdctl" => self.with_etcdctl = true,
             "elf" => self.elf = true,
+            "access-untried" => self.is_access_untried = true,
             "denied" => self.denied = Some(record.text.clone()),
             _ => return false,
         }
@@ -562,12 +570,22 @@ impl Binary {
 }
 
 impl File {
+    /// Returns the digest of the public key of a private key, or of the first certificate.
+    pub fn public_key(&self) -> Option<Sha256> {
+        match &self.private_key {
+            Some(key) => key.public_digest(),
+            None => Some(Certificate::all_in(&String::from_utf8_lossy(&self.content)).first()?.key_digest()),
+        }
+    }
+
     fn apply(&mut self, record: &Record) -> bool {
         match record.key.as_str() {
             "missing" => self.missing = true,
             "unreadable" => self.unreadable = true,
             "denied" => self.denied = Some(record.text.clone()),
-            "public-key" => self.public_key = record.text.parse().ok(),
+            "access-untried" => self.is_access_untried = true,
+            "changed" => self.changed_at = record.words().filter_map(|seconds| seconds.parse().ok()).max(),
+            "private-key" => self.private_key = Some(PrivateKey::new(&record.blob)),
             "content" => self.content.clone_from(&record.blob),
             "whole" => self.whole = Some(record.blob.clone()),
             "file" => {

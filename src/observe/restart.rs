@@ -1,9 +1,11 @@
 //! Finds conditions that affect a member's restart and that no option shows. Pure functions of the probe's output.
 
+use crate::facts::inventory::Untried;
 use crate::facts::inventory::{DataDirFacts, DeniedFile, MemberFacts, PeerIdentity, Permission, RestartFacts};
 use crate::facts::peer_identity::shown_to_peers;
 use crate::observe::member::{CERTIFICATES, Setup};
 use crate::observe::probe_output::{ProbeOutput, Process};
+use crate::pki::Certificate;
 
 /// The start time is only accurate to two seconds, and a wrapper script may write the config file before it starts
 /// etcd.
@@ -30,11 +32,39 @@ pub fn facts(output: &ProbeOutput, setup: &Setup, config: Option<&str>, data: &D
 }
 
 /// Returns the files with which the member connects to its peers, unless they have a fault of their own.
-pub(super) fn peer_identity(setup: &Setup, facts: &MemberFacts) -> Option<PeerIdentity> {
+pub(super) fn peer_identity(output: &ProbeOutput, setup: &Setup, facts: &MemberFacts) -> Option<PeerIdentity> {
     let certificate = shown_to_peers(&facts.certificates).filter(|it| it.problem.is_none() && it.valid_now)?;
     let (_, key_option) = CERTIFICATES.into_iter().find(|(option, _)| *option == certificate.option)?;
     let key = setup.host_path(&facts.option(key_option)?.value);
-    Some(PeerIdentity { certificate: certificate.path.clone(), key })
+    Some(PeerIdentity {
+        certificate: certificate.path.clone(),
+        chain: Certificate::all_in(&String::from_utf8_lossy(&output.file("cert", &certificate.path)?.content)),
+        key: output.file("key", &key).and_then(|file| file.private_key.clone()),
+    })
+}
+
+pub(super) fn has_loaded_peer_authorities(output: &ProbeOutput, setup: &Setup, facts: &MemberFacts) -> bool {
+    let process = output.processes.iter().find(|process| Some(process.pid) == setup.pid);
+    let file = facts.certificates.iter().find(|file| file.option == "peer-trusted-ca-file");
+    let changed = file.and_then(|file| output.file("cert", &file.path)?.changed_at);
+    let times = changed.zip(process.and_then(|process| process.started_at));
+    times.is_some_and(|(changed, started)| changed.saturating_sub(started) <= MAX_CONFIG_READ_SECONDS)
+}
+
+/// Returns the checks of the member's files that could not be made.
+pub(super) fn untried(output: &ProbeOutput, setup: &Setup, facts: &MemberFacts) -> Vec<Untried> {
+    let lacks_tool = output.files.values().any(|file| file.is_access_untried)
+        || output.binaries.values().any(|binary| binary.is_access_untried);
+    let mut untried = Vec::from_iter(lacks_tool.then_some(Untried::Access));
+    for (option, key_option) in CERTIFICATES {
+        let is_sound = facts.certificates.iter().any(|file| file.option == option && file.problem.is_none());
+        let Some(key) = facts.option(key_option).filter(|key| is_sound && !key.value.is_empty()) else { continue };
+        let path = setup.host_path(&key.value);
+        if output.file("key", &path).and_then(|file| file.public_key()).is_none() {
+            untried.push(Untried::Key { path });
+        }
+    }
+    untried
 }
 
 /// Returns an open data file outside the configured directories. It compares inodes, because links and mounts give a

@@ -60,6 +60,10 @@ impl Certificate {
         self.parsed().public_key().raw == other.parsed().public_key().raw
     }
 
+    pub fn key_digest(&self) -> Sha256 {
+        public_key_digest(self.parsed().public_key().raw)
+    }
+
     pub fn is_signed_by(&self, issuer: &Self) -> bool {
         let own = self.parsed();
         let issuer = issuer.parsed();
@@ -103,6 +107,11 @@ pub(super) fn ip_address(bytes: &[u8]) -> Option<IpAddr> {
 
 pub(crate) fn to_pem(certificates: &[Certificate]) -> String {
     certificates.iter().map(|certificate| pem_block("CERTIFICATE", &certificate.der)).collect()
+}
+
+/// It is that of the PEM form, because saved plans contain digests that are made from it.
+pub(super) fn public_key_digest(der: &[u8]) -> Sha256 {
+    Sha256::of(pem_block("PUBLIC KEY", der).as_bytes())
 }
 
 pub(super) fn pem_block(label: &str, der: &[u8]) -> String {

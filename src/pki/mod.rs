@@ -3,12 +3,14 @@
 mod authority;
 mod certificate;
 mod der;
+mod private_key;
 mod request;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use authority::{Authorities, Authority, KeyAndCertificate, LocalUser, Usage, for_local_user, new_ca};
 pub(crate) use certificate::{Certificate, to_pem};
+pub(crate) use private_key::PrivateKey;
 pub(crate) use request::{KeyType, SigningRequest};
 
 /// Why a CA cannot be used, or a certificate cannot be issued. No message quotes a key.

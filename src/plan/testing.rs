@@ -96,6 +96,8 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
         via: BTreeMap::new(),
         tools: Default::default(),
         requires_sandbox: false,
+        allows_no_sandbox: false,
+        accepted: Default::default(),
         hooks: Vec::new(),
         updates_kubeadm: false,
         backup_signers: Vec::new(),

@@ -37,7 +37,6 @@ mod member_runtime;
 mod move_back;
 mod package;
 mod peer_port;
-pub(crate) mod peer_trial;
 mod process;
 mod raft_snapshot;
 mod readd;

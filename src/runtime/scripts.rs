@@ -47,7 +47,6 @@ scripts! {
     REPLACE_SNAP = "correct the raft snapshot", ["replace-snap.sh"];
     FIND_DATABASE = "find the database file", ["find-database.sh"];
     FIND_LEARNER_RECORD = "search the database for learners", ["find-learner-record.sh"];
-    TRY_PEERS = "connect to the peers", ["try-peers.sh"];
     INSPECT_FOR_BUMP = "check whether the revision is to be bumped", ["inspect-for-bump.sh"];
     REPLACE_DATABASE = "replace the database", ["lib-data-swap.sh", "replace-database.sh"];
     SYNC_DATABASE = "sync the database's directory", ["sync-database.sh"];

@@ -281,6 +281,8 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
         via: BTreeMap::new(),
         tools: Default::default(),
         requires_sandbox: false,
+        allows_no_sandbox: false,
+        accepted: Default::default(),
         hooks: Vec::new(),
         updates_kubeadm: false,
         backup_signers: Vec::new(),

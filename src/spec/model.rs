@@ -3,15 +3,17 @@
 mod backup;
 mod certificates;
 mod connection;
+mod decisions;
 mod drift;
 mod rollout;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 pub use backup::{BackupPolicy, Retention, RollbackPoints, Verify, WithheldDir};
 pub use certificates::{Certificates, DeclaredCa, Pem, TlsMode};
 pub use connection::{Become, Connection, Ssh};
+pub(crate) use decisions::StandingDecision;
 pub(crate) use drift::{DriftPolicy, ExposurePolicy, NoticeUrl};
 pub use rollout::{
     Availability, HoldPoint, OnFailure, PreReleases, Probe, Rollout, SettingsPolicy, Toggle, Users, V2Content,
@@ -84,6 +86,12 @@ pub struct Cluster {
     /// A program that only a host has supplied may run on the controller only in a complete sandbox.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) requires_sandbox: bool,
+    /// It may also run without any, because the spec sets `require_sandbox = false`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) allows_no_sandbox: bool,
+    /// The decisions that the spec accepts in every plan.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) accepted: BTreeSet<StandingDecision>,
     pub client: ClientAccess,
     /// The declared etcd options, keyed by flag name without dashes, with values as etcd reads them. Other options are
     /// left unchanged.

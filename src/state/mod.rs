@@ -37,6 +37,7 @@ use self::local::LocalStore;
 use self::shared::{SharedJournal, SharedStore};
 use self::store::StateStore;
 use crate::atomic_file::{self, WriteMode};
+use crate::git_ignore;
 use crate::plan::model::Plan;
 use crate::spec::model::{SharedState, ToolSettings};
 use crate::store::StoreError;
@@ -389,22 +390,16 @@ pub(crate) fn make_private_dir(dir: &Path) -> Result<(), StateError> {
     private_dir(dir).map_err(StateError::io(dir, "cannot be created"))
 }
 
+/// A directory that the user has made may hold other files too, so only what is created here is hidden from git.
 fn private_dir(dir: &Path) -> io::Result<()> {
+    let topmost_new = dir.ancestors().take_while(|dir| !dir.as_os_str().is_empty() && !dir.exists()).last();
     fs::DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
-    hide_from_git(dir);
-    Ok(())
-}
-
-/// Gives the default state directory a `.gitignore`, because it lies beside the spec and holds unencrypted backups. A directory
-/// that the user has named may hold other files too.
-fn hide_from_git(dir: &Path) {
     let is_default = |dir: &&Path| dir.parent().is_some_and(|spec| crate::spec::default_state_dir(spec) == *dir);
-    let Some(file) = dir.ancestors().find(is_default).map(|state| state.join(".gitignore")) else { return };
-    if !file.exists()
-        && let Err(error) = write_private(&file, b"# This directory holds unencrypted backups.\n*\n")
-    {
+    let own = dir.ancestors().find(is_default).or(topmost_new.filter(|new| !git_ignore::is_hidden(new)));
+    if let Some(Err(error)) = own.map(git_ignore::hide_dir) {
         tracing::debug!(%error, "cannot write .gitignore");
     }
+    Ok(())
 }
 
 /// Writes a file atomically, with mode 0600.

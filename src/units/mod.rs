@@ -47,7 +47,7 @@ pub(crate) use paths::{absolute, has_extension, is_below, looks_like_url};
 pub(crate) use permission::{Access, KeyRange, Permission};
 pub(crate) use problem::Problem;
 pub use rule::RuleKind;
-pub(crate) use rule::{Rule, RuleId, rules};
+pub(crate) use rule::{Grade, Rule, RuleId, rules};
 pub use secrets::{HIDDEN, is_secret, without_secrets};
 pub use shell::{shell_word, shell_words};
 pub use sizes::{Age, Bytes, Span, SpanError};

@@ -19,6 +19,41 @@ pub struct Rule {
     #[serde(skip_serializing_if = "is_empty", serialize_with = "serialize_fix")]
     #[cfg_attr(test, schemars(with = "String"))]
     pub fix: ConstFix,
+    /// What a violation does to a plan. Absent if plans do not have the rule.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub grade: Option<Grade>,
+    /// Why its warning does no harm if it is not read. Absent if it never warns.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub harmless: Option<&'static str>,
+    /// Set for a decision that `accept` in a spec can make.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[cfg_attr(test, schemars(default))]
+    pub standing: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum Grade {
+    /// Nothing runs until the cause is removed. In the cases that `harmless` describes, it only warns.
+    Refusal,
+    /// Nothing runs until it is accepted by name.
+    Decision,
+    Warning,
+    /// It only names checks that have passed.
+    Info,
+    /// A run waits for it, and fails at a timeout.
+    Gate,
+}
+
+impl Grade {
+    pub const fn kind(self) -> RuleKind {
+        match self {
+            Self::Refusal | Self::Warning | Self::Info => RuleKind::Check,
+            Self::Decision => RuleKind::Decision,
+            Self::Gate => RuleKind::Gate,
+        }
+    }
 }
 
 fn is_empty(fix: &ConstFix) -> bool {
@@ -126,7 +161,16 @@ macro_rules! rules {
 
         /// The description of each rule, for `explain`.
         pub const RULES: &[$crate::units::Rule] = &[
-            $($crate::units::Rule { name: $name, kind: $kind, what: $what, why: $why, fix: $crate::units::const_fix!($fix) },)+
+            $($crate::units::Rule {
+                name: $name,
+                kind: $kind,
+                what: $what,
+                why: $why,
+                fix: $crate::units::const_fix!($fix),
+                grade: None,
+                harmless: None,
+                standing: false,
+            },)+
         ];
     };
 }

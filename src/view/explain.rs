@@ -6,6 +6,7 @@ use serde_json::Value;
 use crate::health::catalogue;
 use crate::knowledge::{Explanation, Fact, FactKind, Flag, Knowledge, Replacement, Rung};
 use crate::plan::preconditions::grounds::{self, Grounds};
+use crate::units::Grade;
 use crate::units::{Rule, RuleKind};
 use crate::view::output::{NameEntry, Output};
 use crate::view::terminal::page::{Page, Style, Tone, cell};
@@ -32,7 +33,12 @@ pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
     match explained {
         Explained::Rule(rule) => {
             let kind = match rule.kind {
-                RuleKind::Check => "a rule checked when planning",
+                RuleKind::Check => match (rule.grade, rule.harmless) {
+                    (Some(Grade::Refusal), None) => "a rule that refuses a plan",
+                    (Some(Grade::Refusal), Some(_)) => "a rule that refuses a plan, or warns where that is harmless",
+                    (Some(Grade::Warning), _) => "a warning of a plan",
+                    _ => "a rule checked when planning",
+                },
                 RuleKind::Decision => "a decision, which must be accepted by name",
                 RuleKind::Gate => "a gate that a run waits for, with a timeout",
                 RuleKind::Drift => "a rule checked by drift and status",
@@ -44,6 +50,9 @@ pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
             page.fact("what", rule.what);
             page.fact("why", rule.why);
             page.fact("fix", &(rule.fix)().to_plain_text());
+            if let Some(harmless) = rule.harmless {
+                page.fact("harmless", harmless);
+            }
             if let Some(grounds) = grounds(rule) {
                 page.fact("versions", grounds.versions);
                 let own = "quorate's own precaution, not required by the etcd documentation".to_owned();

@@ -172,7 +172,11 @@ fn every_example_is_valid_and_formatted() {
     let mut names = Vec::new();
     for entry in std::fs::read_dir(&examples).unwrap() {
         let entry = entry.unwrap();
-        let chdir = format!("-chdir={}", entry.path().display());
+        let copy = TestDir::new();
+        let copied = std::process::Command::new("cp").arg("-rT").args([&entry.path(), copy.path()]).status().unwrap();
+        assert!(copied.success());
+        let chdir = format!("-chdir={}", copy.path().display());
+        assert_code(&run(&dir, &[&chdir, "cert", "init"]), 0);
         // An example must not have a key, because whoever copies it could not read their backups.
         let key = "age1g4hzlj454gmuuadq800sk8ugpx04lc0x7a8pszjrnq7u5a872cyqdg0cca";
         let output = quorate(&dir).args([&chdir, "validate"]).env("QUORATE_VAR_backup_key", key).output().unwrap();

@@ -163,11 +163,15 @@ fn rules() -> String {
          etcd fact. `quorate explain`\nalso lists etcd's options.\n\n"
     );
     for (kind, title, about) in [
-        (RuleKind::Check, "Plan rules", "Checked during planning. Each one passes, warns, or refuses the plan."),
+        (
+            RuleKind::Check,
+            "Plan rules",
+            "Checked during planning. A refusal only warns in the cases that the last column describes.",
+        ),
         (
             RuleKind::Decision,
             "Decisions",
-            "A plan that has one changes nothing until you accept it, at the prompt or with `-accept=RULE`.",
+            "A plan that has one changes nothing until you [accept it](../how-to/runs.md#decisions).",
         ),
         (RuleKind::Gate, "Gates", "A run waits for these conditions, each with a timeout."),
         (
@@ -183,16 +187,30 @@ fn rules() -> String {
         (RuleKind::Spec, "Spec rules", "Errors and warnings about a spec and its variable values."),
         (RuleKind::Command, "Command rules", "Errors that end a command."),
     ] {
-        let _ = writeln!(page, "## {title}\n\n{about}\n\n| name | rule | why | what to do |\n|---|---|---|---|");
+        let more_columns: &[(&str, &str)] = match kind {
+            RuleKind::Check => &[("grade", "grade"), ("harmless", "why its warning is harmless")],
+            RuleKind::Decision => &[("standing", "a spec can accept it")],
+            _ => &[],
+        };
+        let columns = [&[("what", "rule"), ("why", "why"), ("fix", "what to do")], more_columns].concat();
+        let titles: Vec<&str> = columns.iter().map(|(_, title)| *title).collect();
+        let _ = writeln!(page, "## {title}\n\n{about}\n\n| name | {} |", titles.join(" | "));
+        let _ = writeln!(page, "|---|{}", "---|".repeat(columns.len()));
         for rule in rules_of(kind) {
-            let [name, what, why, fix] =
-                ["name", "what", "why", "fix"].map(|key| cell(rule[key].as_str().unwrap_or_default()));
-            let _ = writeln!(page, "| `{name}` | {what} | {why} | {fix} |");
+            let text = |key: &str| match rule[key].as_bool() {
+                Some(true) => "yes".to_owned(),
+                _ => cell(rule[key].as_str().unwrap_or_default()),
+            };
+            let cells: Vec<String> = columns.iter().map(|(key, _)| text(key)).collect();
+            let _ = writeln!(page, "| `{}` | {} |", text("name"), cells.join(" | "));
         }
         page.push('\n');
     }
     page.push_str(
-        "## etcd facts\n\nThe facts that decisions are based on, from [`modules/etcd`](knowledge.md).\n\n| name | \
+        "## etcd facts\n\nThe facts that decisions are based on, from [`modules/etcd`](knowledge.md). A requirement, a \
+         hazard or a config rule refuses a plan, unless a step removes it or the member starts anyway. A change that is likely to \
+         lock out clients is the decision `clients-locked-out`. Any other change is a warning, because it only affects logs and \
+         defaults, a gate catches it, or it concerns few clients.\n\n| name | \
          kind | description |\n|---|---|---|\n",
     );
     for KnownName { name, fact } in known_names() {

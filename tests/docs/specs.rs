@@ -72,7 +72,14 @@ fn problem(spec: &str, dir: &Path) -> Option<String> {
 fn copy_of(example: &Path) -> tempfile::TempDir {
     let dir = tempfile::tempdir().unwrap();
     assert!(Command::new("cp").arg("-R").arg(example.join(".")).arg(dir.path()).status().unwrap().success());
+    create_ca(dir.path(), &[]);
     dir
+}
+
+fn create_ca(dir: &Path, options: &[&str]) {
+    let init =
+        Command::new(env!("CARGO_BIN_EXE_quorate")).current_dir(dir).args(["cert", "init"]).args(options).output();
+    assert!(init.unwrap().status.success());
 }
 
 fn hcl(page: &Page) -> Vec<Code> {
@@ -82,10 +89,7 @@ fn hcl(page: &Page) -> Vec<Code> {
 #[test]
 fn every_spec_in_the_documents_is_valid() {
     let dir = copy_of(&crate::pages::root().join("examples/inventory"));
-    for name in ["-out=ca", "-out=new-ca", "-out=peer-ca"] {
-        let init = Command::new(env!("CARGO_BIN_EXE_quorate")).current_dir(&dir).args(["cert", "init", name]).output();
-        assert!(init.unwrap().status.success());
-    }
+    create_ca(dir.path(), &["-out=new-ca"]);
     let mut problems = Vec::new();
     let mut checked = 0;
     for page in pages() {

@@ -12,6 +12,8 @@ rung "2.3" "3.0" {
   }
 
   change "default-port-4001-gone" {
+    locks_out = "always"
+
     affects = "members-without"
     options = ["listen-client-urls"]
     what    = "A member that relies on the default listens for clients only on 2379, and no longer on 4001."

@@ -36,6 +36,8 @@ rung "3.1" "3.2" {
   }
 
   change "common-name-is-the-user" {
+    locks_out = "auth-enabled"
+
     affects = "members-with"
     options = ["client-cert-auth"]
     what    = "With authentication and client-cert-auth enabled, 3.2 uses the common name of a client's certificate as its user name, and ignores the user name and password that the client sends. A client whose common name is not a user is denied. 3.1 uses only the user name and password, and 3.3 checks them first."

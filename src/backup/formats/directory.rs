@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::backup::error::BackupError;
+use crate::git_ignore;
 
 const PRIVATE_DIR: u32 = 0o700;
 pub(in crate::backup) const PRIVATE_FILE: u32 = 0o600;
@@ -36,7 +37,7 @@ impl Eq for PartDir {}
 impl PartDir {
     pub(in crate::backup) fn create(dir: &Path, id: &str) -> Result<Self, BackupError> {
         check_id(id)?;
-        create_private(dir)?;
+        create_hidden(dir)?;
         sweep(dir);
         let destination = dir.join(id);
         if destination.symlink_metadata().is_ok() {
@@ -109,6 +110,15 @@ pub(in crate::backup) fn create_private(path: &Path) -> Result<(), BackupError> 
         .mode(PRIVATE_DIR)
         .create(path)
         .map_err(|error| BackupError::file(path, &error))
+}
+
+/// Creates the directory of a cluster's backups, which may be inside a checkout.
+fn create_hidden(dir: &Path) -> Result<(), BackupError> {
+    create_private(dir)?;
+    if git_ignore::is_hidden(dir) {
+        return Ok(());
+    }
+    git_ignore::hide_dir(dir).map_err(|error| BackupError::file(dir, &error))
 }
 
 /// Creates a file that only this user can read.
@@ -188,7 +198,8 @@ mod tests {
         assert_eq!(mode & 0o777, 0o700);
         std::fs::write(part.path().join("x"), "1").unwrap();
         drop(part);
-        assert_eq!(std::fs::read_dir(&dir).unwrap().count(), 0);
+        let left: Vec<_> = std::fs::read_dir(&dir).unwrap().map(|entry| entry.unwrap().file_name()).collect();
+        assert_eq!(left, [".gitignore"]);
 
         let part = PartDir::create(&dir, "b1").unwrap();
         std::fs::write(part.path().join("x"), "1").unwrap();
@@ -196,7 +207,7 @@ mod tests {
         assert!(dir.join("b1/x").exists());
         assert!(matches!(PartDir::create(&dir, "b1"), Err(BackupError::AlreadyThere { .. })));
         remove(&dir, "b1").unwrap();
-        assert_eq!(std::fs::read_dir(&dir).unwrap().count(), 0);
+        assert_eq!(std::fs::read_dir(&dir).unwrap().count(), left.len());
     }
 
     #[test]

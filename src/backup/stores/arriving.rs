@@ -156,6 +156,10 @@ mod tests {
         (upload, arrival)
     }
 
+    fn entries(dir: &std::path::Path) -> Vec<std::ffi::OsString> {
+        std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().file_name()).collect()
+    }
+
     #[tokio::test]
     async fn a_snapshot_that_is_not_verified_leaves_nothing() {
         for is_complete in [false, true] {
@@ -168,7 +172,7 @@ mod tests {
             assert_eq!(list(store.path()).unwrap().complete, []);
             drop(arrival);
             upload.abandon().await;
-            assert_eq!(std::fs::read_dir(store.path()).unwrap().count(), 0);
+            assert_eq!(entries(store.path()), [".gitignore"]);
         }
     }
 
@@ -180,6 +184,6 @@ mod tests {
         arrival.complete(checksum_of(b"the beginning, and the end"));
         let error = upload.work.wait(&|_| ()).await.unwrap_err();
         assert!(error.to_string().contains("what etcd has sent"), "{error}");
-        assert_eq!(std::fs::read_dir(store.path()).unwrap().count(), 0);
+        assert_eq!(entries(store.path()), [".gitignore"]);
     }
 }

@@ -14,10 +14,13 @@ use crate::cli::failure::{Failure, session_failure};
 use crate::cli::screen::Screen;
 use crate::cli::session;
 use crate::cli::session::runtime;
+use crate::git_ignore;
 use crate::pki::{KeyAndCertificate, new_ca};
 use crate::session::{ClientSubject, CommandRule};
 use crate::units::escape::escape_lines;
+use crate::units::listed;
 use crate::units::{Age, Timestamp};
+use std::path::Path;
 
 /// Create a CA, or issue a client certificate.
 #[derive(Debug, Args)]
@@ -48,12 +51,12 @@ impl Command for CertArgs {
     }
 }
 
-/// Create a CA, as ca.pem and ca-key.pem.
+/// Create a CA for clients and one for peers, as ca.pem and ca-peer.pem with their keys.
 #[derive(Debug, Args)]
 struct InitArgs {
-    /// Write PREFIX.pem and PREFIX-key.pem.
-    #[arg(long, value_name = "PREFIX", default_value = "ca")]
-    out: String,
+    /// Create only one CA, as PREFIX.pem and PREFIX-key.pem.
+    #[arg(long, value_name = "PREFIX")]
+    out: Option<String>,
     /// The common name. Defaults to "etcd CA" and the date.
     #[arg(long, value_name = "NAME", value_parser = parse_common_name)]
     name: Option<String>,
@@ -64,8 +67,8 @@ struct InitArgs {
 
 impl Command for InitArgs {
     const EXAMPLES: &[Example] = &[
-        example("quorate cert init", "Write ca.pem and ca-key.pem."),
-        example("quorate cert init -out=new-ca", "Create a second CA, for a rotation."),
+        example("quorate cert init", "Create both CAs for a new cluster."),
+        example("quorate cert init -out=new-ca", "Create one more CA, for a rotation."),
     ];
 
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
@@ -104,24 +107,53 @@ impl Command for ClientArgs {
     }
 }
 
+/// RFC 5280's limit.
+const MAX_COMMON_NAME_LEN: usize = 64;
+
 fn parse_common_name(text: &str) -> Result<String, String> {
-    /// RFC 5280's limit.
-    const MAX_LEN: usize = 64;
-    let is_valid = (1..=MAX_LEN).contains(&text.chars().count()) && !text.contains(char::is_control);
-    if is_valid { Ok(text.to_owned()) } else { Err(format!("expected 1 to {MAX_LEN} printable characters")) }
+    let is_valid = (1..=MAX_COMMON_NAME_LEN).contains(&text.chars().count()) && !text.contains(char::is_control);
+    if is_valid {
+        Ok(text.to_owned())
+    } else {
+        Err(format!("expected 1 to {MAX_COMMON_NAME_LEN} printable characters"))
+    }
 }
 
 fn init(args: &InitArgs, screen: &Screen) -> Result<Exit, Failure> {
     let now = Timestamp::now();
     let name = args.name.clone().unwrap_or_else(|| format!("etcd CA {}", now.date()));
-    let ca = new_ca(&name, args.validity.duration(), now)
-        .map_err(|error| Failure::ruled(CommandRule::MachineFit, error.to_string()))?;
-    let (certificate, key) = save(&args.out, &ca)?;
+    let create = |name: &str| {
+        new_ca(name, args.validity.duration(), now)
+            .map_err(|error| Failure::ruled(CommandRule::MachineFit, error.to_string()))
+    };
+    let prefix = args.out.as_deref().unwrap_or("ca");
+    let mut cas = vec![(prefix, create(&name)?)];
+    if args.out.is_none() {
+        cas.push(("ca-peer", create(&for_peers(&name))?));
+    }
+    let paths = save(&cas)?;
+
+    let attributes = |Paths { certificate, key }: &Paths, indent: &str| {
+        format!("{indent}ca_cert = file({certificate:?})\n{indent}ca_key  = file({key:?})\n")
+    };
+    let mut block = attributes(&paths[0], "    ");
+    block.extend(paths.get(1).map(|peer| format!("\n    peer {{\n{}    }}\n", attributes(peer, "      "))));
+    let advice = match args.out {
+        Some(_) => "For a rotation, put it in place of the old CA, and list that in `trust`",
+        None => "Add to the cluster block",
+    };
+    let files = listed(paths.iter().flat_map(|paths| [&paths.certificate, &paths.key]));
     screen.out.write(&escape_lines(&format!(
-        "Wrote {certificate} and {key}. Keep the key out of version control.\nTo use this CA, add to the cluster \
-         block:\n\n  certificates {{\n    ca_cert = file({certificate:?})\n    ca_key  = file({key:?})\n  }}\n"
+        "Wrote {files}.\nThe keys are in .gitignore, so keep a copy elsewhere.\n{advice}:\n\n  \
+     certificates {{\n{block}  }}\n"
     )));
     Ok(Exit::Success)
+}
+
+/// Two CAs with one subject could not be told apart in a handshake.
+fn for_peers(name: &str) -> String {
+    const SUFFIX: &str = " for peers";
+    name.chars().take(MAX_COMMON_NAME_LEN - SUFFIX.len()).chain(SUFFIX.chars()).collect()
 }
 
 fn client(args: &ClientArgs, context: &Context) -> Result<Exit, Failure> {
@@ -132,31 +164,44 @@ fn client(args: &ClientArgs, context: &Context) -> Result<Exit, Failure> {
     };
     let issued = runtime()?.block_on(session.issue_client(subject, args.validity));
     let issued = issued.map_err(|error| session_failure(error, &session))?;
-    let (certificate, key) = save(&args.out.clone().unwrap_or_else(|| args.name.replace('/', "_")), &issued)?;
+    let prefix = args.out.clone().unwrap_or_else(|| args.name.replace('/', "_"));
+    let Paths { certificate, key } = &save(&[(&prefix, issued)])?[0];
     context.screen.out.write(&escape_lines(&format!("Wrote {certificate} and {key} for {}.\n", args.name)));
     Ok(Exit::Success)
 }
 
-/// Writes both files or neither, and never replaces one. Returns their paths.
-fn save(prefix: &str, pair: &KeyAndCertificate) -> Result<(String, String), Failure> {
-    let certificate = format!("{prefix}.pem");
-    let key = format!("{prefix}-key.pem");
+struct Paths {
+    certificate: String,
+    key: String,
+}
+
+/// Writes all files or none, and never replaces one. Each key is in `.gitignore` before it exists.
+fn save(pairs: &[(&str, KeyAndCertificate)]) -> Result<Vec<Paths>, Failure> {
+    let mut all = Vec::new();
     let mut created = Vec::new();
-    for (path, text, mode) in [(&certificate, &pair.certificate, 0o644), (&key, &pair.key, 0o600)] {
-        let written = OpenOptions::new().write(true).create_new(true).mode(mode).open(path).and_then(|mut file| {
-            created.push(path);
-            file.write_all(text.as_bytes()).and_then(|()| file.sync_all())
-        });
-        if let Err(error) = written {
+    for (prefix, pair) in pairs {
+        let paths = Paths { certificate: format!("{prefix}.pem"), key: format!("{prefix}-key.pem") };
+        let written = create(&paths.certificate, &pair.certificate, 0o644, &mut created)
+            .and_then(|()| {
+                git_ignore::hide_file(Path::new(&paths.key))
+                    .map_err(|error| format!("cannot add {} to .gitignore: {error}", paths.key))
+            })
+            .and_then(|()| create(&paths.key, &pair.key, 0o600, &mut created));
+        if let Err(message) = written {
             for path in created {
                 let _ = std::fs::remove_file(path);
             }
-            return Err(Failure::hinted(
-                CommandRule::FileUsable,
-                format!("cannot create {path}: {error}"),
-                "choose other file names with -out=PREFIX",
-            ));
+            return Err(Failure::hinted(CommandRule::FileUsable, message, "choose other file names with -out=PREFIX"));
         }
+        all.push(paths);
     }
-    Ok((certificate, key))
+    Ok(all)
+}
+
+fn create(path: &str, text: &str, mode: u32, created: &mut Vec<String>) -> Result<(), String> {
+    let written = OpenOptions::new().write(true).create_new(true).mode(mode).open(path).and_then(|mut file| {
+        created.push(path.to_owned());
+        file.write_all(text.as_bytes()).and_then(|()| file.sync_all())
+    });
+    written.map_err(|error| format!("cannot create {path}: {error}"))
 }

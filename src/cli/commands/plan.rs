@@ -124,8 +124,8 @@ fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
         Err(exit) => return Ok(exit),
     };
     session.accept_decisions(context.accepted.clone());
-    session.record_accepted(&mut plan);
     let rehearsal = session.attach_rehearsal(&mut plan).map_err(failure_of)?;
+    session.record_accepted(&mut plan);
     // Save before printing, so that the file exists once the output says so.
     if let Some(path) = &args.out {
         let spec_options = again::given(context, &session.sensitive);

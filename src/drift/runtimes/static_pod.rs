@@ -23,7 +23,7 @@ fn kubeadm_ca_key(member: &SurveyedMember<'_>) -> Judged {
     };
     match pod.ca_key {
         CaKeyState::Absent | CaKeyState::Matches => one(None),
-        CaKeyState::Unknown => Err(NotMade::unknown(format!("the host has no openssl, or that cannot read {ca_key}"))),
+        CaKeyState::Unknown => Err(NotMade::unknown(format!("{ca_key} or its certificate cannot be read"))),
         CaKeyState::Differs => one(Some(Problem::new(
             "kubeadm can renew etcd's certificates",
             format!("{ca_key} is not the key of the first CA in {ca_cert}, so `kubeadm upgrade` fails"),

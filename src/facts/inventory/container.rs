@@ -100,7 +100,7 @@ pub enum CaKeyState {
     Absent,
     Matches,
     Differs,
-    /// The host has no openssl, or that cannot read one of the files.
+    /// One of the files cannot be read.
     Unknown,
 }
 

@@ -6,6 +6,7 @@ use super::CertificateFacts;
 use crate::facts::profile::Profile;
 use crate::knowledge::{OsError, Stall};
 use crate::pki::Certificate;
+use crate::pki::PrivateKey;
 use crate::units::{Bytes, MemberName, Span};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -33,6 +34,9 @@ pub(crate) struct Vitals {
     pub cut_off_by_proxy: Vec<String>,
     /// The certificates in `peer-trusted-ca-file`.
     pub peer_authorities: Vec<Certificate>,
+    /// That file has not changed since the process started.
+    pub has_loaded_peer_authorities: bool,
+    pub untried: Vec<Untried>,
     /// Only looked up for a member that does not respond, as is `log`.
     pub limits: Vec<Limit>,
     /// `None` if it was not read, or could not be.
@@ -64,11 +68,38 @@ pub(crate) struct Vitals {
     pub tls_files_of_process: Vec<(&'static str, String)>,
 }
 
-/// Paths on the host.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct PeerIdentity {
+    /// The path on the host.
     pub certificate: String,
-    pub key: String,
+    pub chain: Vec<Certificate>,
+    /// `None` if it cannot be read.
+    pub key: Option<PrivateKey>,
+}
+
+/// What a member's next start depends on, and could not be tried.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Untried {
+    Access,
+    Key { path: String },
+    PeerTrust { peer: MemberName },
+    Proxy { url: String },
+}
+
+impl fmt::Display for Untried {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Access => formatter
+                .write_str("the host has no setpriv, runuser or GNU chroot to try the files as the member's account"),
+            Self::Key { path } => {
+                write!(formatter, "{path} cannot be read, or is a kind of key that quorate cannot compare")
+            }
+            Self::PeerTrust { peer } => {
+                write!(formatter, "no handshake with the peer port of {peer} shows whether it accepts the certificate")
+            }
+            Self::Proxy { url } => write!(formatter, "the proxy cannot be asked whether it reaches {url}"),
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

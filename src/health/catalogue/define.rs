@@ -9,6 +9,7 @@ macro_rules! catalogue {
         $(symptom $symptom:ident,)?
         $(test $test:expr,)?
         $(required $required:expr,)?
+        $(harmless $harmless:literal,)?
         $what:literal, $why:literal, $fix:tt;
     )+) => {
         /// The position of each check in [`DEFINITIONS`].
@@ -20,10 +21,13 @@ macro_rules! catalogue {
             rule: Rule {
                 name: $name,
                 // A check is listed under the first command that makes it.
-                kind: [$(RuleKind::$kind,)? $(catalogue!(@if $severity, RuleKind::Drift),)? RuleKind::Doctor][0],
+                kind: [$(Grade::$kind.kind(),)? $(catalogue!(@if $severity, RuleKind::Drift),)? RuleKind::Doctor][0],
                 what: $what,
                 why: $why,
                 fix: const_fix!($fix),
+                grade: catalogue!(@option $(Grade::$kind)?),
+                harmless: catalogue!(@option $($harmless)?),
+                standing: StandingDecision::has_name($name),
             },
             drift: catalogue!(@option $(catalogue!(@if $severity, Check::$check))?),
             symptom: catalogue!(@option $(Symptom::$symptom)?),

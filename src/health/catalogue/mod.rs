@@ -100,12 +100,23 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::units::RuleKind;
+    use crate::units::{Grade, RuleKind};
 
     #[test]
     fn each_name_is_declared_once() {
         let names: BTreeSet<&str> = rules().iter().map(|rule| rule.name).collect();
         assert_eq!(names.len(), DEFINITIONS.len());
+    }
+
+    #[test]
+    fn a_warning_says_why_it_is_harmless() {
+        for rule in rules() {
+            match rule.grade {
+                Some(Grade::Warning) => assert!(rule.harmless.is_some(), "{}", rule.name),
+                Some(Grade::Refusal) => {}
+                _ => assert_eq!(rule.harmless, None, "{}", rule.name),
+            }
+        }
     }
 
     #[test]

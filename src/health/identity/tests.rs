@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use super::*;
 use crate::facts::identity::{DataDoubt, ForeignOwner, HostMarker, RunNote};
+use crate::plan::model::StageSubject;
 use crate::plan::preconditions::identity::{Intent, declared, require};
-use crate::plan::tests::builders::{Situation, empty_hosts, healthy, member_id, name};
+use crate::plan::tests::builders::{Situation, empty_hosts, healthy, member_id, name, with_members};
 use crate::spec::model::{External, Runtime};
 use crate::units::{ClusterId, RaftIndex, Timestamp};
 
@@ -357,4 +358,27 @@ fn a_plan_that_undoes_another_checkouts_run_says_so() {
     assert!(undone.contains("undoes run r1") && undone.contains("changed the version to 3.6.14"), "{undone}");
     assert!(warnings("3.5.37", true).is_empty());
     assert!(warnings("3.6.18", false).is_empty());
+}
+
+#[test]
+fn removing_a_member_undoes_its_addition_but_not_the_creation_of_the_cluster() {
+    let run = RunNote {
+        at: at(10),
+        run: "r1".to_owned(),
+        who: "deploy".to_owned(),
+        controller: "ci".to_owned(),
+        dir: "/ci".to_owned(),
+    };
+    let undone_after = |before: Situation| {
+        let declared = declared::after_run(&healthy("3.5.37").cluster, &before.inventory, &run);
+        let marker = Arc::new(HostMarker { declared, ..HostMarker::of(&first_record()) });
+        let mut situation = healthy("3.5.37").every_facts(|facts| facts.data_dir.marker = Some(marker.clone()));
+        let mut plan = healthy("3.5.33").to("3.5.37").plan().unwrap();
+        plan.stages = vec![StageSubject::Members];
+        situation.inventory.identity = Some(Sources::fresh().identify(&situation).into());
+        situation.cluster.members.pop();
+        declared::undone_runs(&plan, &situation.cluster, &situation.inventory, |_| false).len()
+    };
+    assert_eq!(undone_after(with_members("3.5.37", 2)), 1);
+    assert_eq!(undone_after(empty_hosts("3.5.37")), 0);
 }

@@ -31,7 +31,7 @@
 #   whole file only if it has no others
 # - units: only those that contain no secret
 # - certificate files: only the certificates
-# - private keys: only when `secret` requests them
+# - private keys: those that `key` or `secret` requests, which the controller compares with their certificates or connects with
 
 max=262144
 nl='

@@ -70,10 +70,12 @@ report_file() {
         emit unreadable
         return 0
     fi
-    case $1 in cert | key) report_public_key "$1" "$2" ;; esac
-    [ "$1" != key ] || return 0
     case $1 in
-        cert) read_file "$2" | sed -n '/-----BEGIN CERTIFICATE-----/,/-----END CERTIFICATE-----/p' | encode content ;;
+        key) read_file "$2" | sed -n '/-----BEGIN .*PRIVATE KEY-----/,/-----END .*PRIVATE KEY-----/p' | encode private-key ;;
+        cert)
+            emit changed "$(stat -c %Z "$2" 2>/dev/null) $(stat -L -c %Z "$2" 2>/dev/null)"
+            read_file "$2" | sed -n '/-----BEGIN CERTIFICATE-----/,/-----END CERTIFICATE-----/p' | encode content
+            ;;
         env)
             words=$(assignments "$2" | filter_variables "$names")
             emit_text content "$words"
@@ -85,15 +87,14 @@ report_file() {
 }
 
 # denied -r|-x FILE: succeeds if the member's account cannot read or execute FILE. The test runs as that account, so
-# parent directories and ACLs count too. Fails if the test is not possible.
+# parent directories and ACLs count too. If the test is not possible, it reports that and fails.
 denied() {
     [ "${account:-root}" != root ] && [ "$own_uid" = 0 ] || return 1
     if [ -z "$account_ids" ]; then
-        account_ids=none
         # An account that does not exist yet owns nothing and has no groups, like any unused uid.
         uid=$(id -u -- "$account" 2>/dev/null) || uid=2000000000
-        [ "$uid" != 0 ] || return 1
-        gid=$(group_id "${account_group:-$(id -g -- "$account" 2>/dev/null || echo "$uid")}") || return 1
+        [ "$uid" != 0 ] || { account_ids=root && return 1; }
+        gid=$(group_id "${account_group:-$(id -g -- "$account" 2>/dev/null || echo "$uid")}") || gid=$uid
         groups=$gid
         IFS=' '
         for group in $(id -G -- "$account" 2>/dev/null) $account_groups; do
@@ -102,12 +103,14 @@ denied() {
         IFS=$nl
         account_ids="$uid $gid $groups"
     fi
-    [ "$account_ids" != none ] || return 1
+    [ "$account_ids" != root ] || return 1
     ids=$account_ids
     # shellcheck disable=SC2016 # for the inner shell
     access_test='if [ "$1" "$2" ]; then echo yes; else echo no; fi'
     verdict=$(setpriv --reuid="${ids%% *}" --regid="$gid" --groups="${ids##* }" sh -c "$access_test" sh "$1" "$2" 2>/dev/null) ||
-        verdict=$(runuser -u "$account" -- sh -c "$access_test" sh "$1" "$2" 2>/dev/null)
+        verdict=$(chroot --userspec="${ids%% *}:$gid" --groups="${ids##* }" / sh -c "$access_test" sh "$1" "$2" 2>/dev/null) ||
+        verdict=$(runuser -u "$account" -- sh -c "$access_test" sh "$1" "$2" 2>/dev/null) ||
+        emit access-untried
     [ "$verdict" = no ]
 }
 
@@ -121,17 +124,6 @@ group_id() {
             ;;
         *) printf '%s\n' "$1" ;;
     esac
-}
-
-# Reports the digest of the public key of a certificate or private key. Reports nothing if openssl is missing.
-report_public_key() {
-    case $1 in
-        cert) public=$(from_file "$2" openssl x509 -noout -pubkey 2>/dev/null) ;;
-        key) public=$(from_file "$2" openssl pkey -passin pass: -pubout 2>/dev/null) ;;
-    esac
-    [ -n "$public" ] || return 0
-    sum=$(printf '%s\n' "$public" | sha256sum)
-    emit public-key "${sum%% *}"
 }
 
 want_digest() { # INODE PATH PRINT

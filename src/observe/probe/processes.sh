@@ -196,7 +196,8 @@ report_process() {
         fi
         [ -z "$base" ] && base=$cwd
         # The config file may have changed since the start, so only the process's open files show where the data is.
-        case $process_kind:$nl$wanted in etcd:*"${nl}config="*) report_started "$started" && report_open_data ;; esac
+        case $process_kind:$nl$wanted in etcd:*"${nl}config="*) report_open_data ;; esac
+        [ "$process_kind" != etcd ] || report_started "$started"
     fi
 }
 

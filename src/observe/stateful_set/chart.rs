@@ -6,6 +6,7 @@ use crate::kubernetes::{Launch, SetObject, SetPod};
 
 pub(super) fn set_facts(set: &SetObject) -> SetFacts {
     SetFacts {
+        uid: set.uid().to_owned(),
         manager: manager(set),
         pods: set.pod_names(),
         first_ordinal: set.ordinals().start,

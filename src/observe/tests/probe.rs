@@ -484,9 +484,12 @@ fn certificate_access_is_checked_as_the_members_account() {
         let args = ["look", "nobody", "-", "-", "-"].into_iter().chain(path_args.iter().map(String::as_str));
         let result = probe(&shell, &root, &args.collect::<Vec<_>>());
         let file = |kind: &str, path: &str| result.file(kind, path).unwrap().clone();
-        let public = |kind: &str, path: &str| file(kind, path).public_key.unwrap();
+        let public = |kind: &str, path: &str| file(kind, path).public_key().unwrap();
         assert_eq!(public("cert", &certificate), public("key", &key), "{shell:?}");
         assert_ne!(public("cert", &certificate), public("key", &other), "{shell:?}");
+        let by_openssl =
+            std::process::Command::new("openssl").args(["pkey", "-pubout", "-in", &key]).output().unwrap().stdout;
+        assert_eq!(public("key", &key), crate::units::Sha256::of(&by_openssl), "the digest in a saved plan of 0.4.0");
         assert!(file("key", &key).content.is_empty() && file("key", &key).mode == "700", "{shell:?}");
         assert_eq!(file("cert", &certificate).denied, None, "{shell:?}");
         // Only root can test access as another account.

@@ -207,6 +207,8 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
         via: BTreeMap::new(),
         tools: Default::default(),
         requires_sandbox: false,
+        allows_no_sandbox: false,
+        accepted: Default::default(),
         hooks: Vec::new(),
         updates_kubeadm: false,
         backup_signers: Vec::new(),

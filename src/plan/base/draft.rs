@@ -10,7 +10,7 @@ use crate::health::identity::checks::{fork, other_name};
 use crate::health::raft_voters;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
-use crate::plan::base::{basis, estimate, managed_files};
+use crate::plan::base::{basis, estimate};
 use crate::plan::model::{
     Action, CheckOutcome, Foreseen, Note, PLAN_FORMAT, Plan, PlanKind, ReleasePin, Rung, Step, StepId, Summary,
 };
@@ -71,7 +71,6 @@ impl Draft {
         let serving = || survey.serving_in_cluster().map(|(_, etcd)| etcd);
         let db_size = serving().filter_map(|etcd| etcd.db_size).max();
         warnings.extend(db_size.and_then(|size| cost_of_comparisons(&rungs, size)));
-        warnings.extend(managed_files::warnings(rungs.iter().flat_map(|rung| &rung.steps), survey));
         let corrected_at_start = corrected_at_start(&rungs, survey);
         warnings.extend(corrected_at_start.iter().map(correction_warning));
         let inaccessible = survey.members.iter().filter(|member| member.is_running_unseen());
@@ -143,7 +142,7 @@ fn cost_of_comparisons(rungs: &[Rung], db_size: Bytes) -> Option<Note> {
          wait for up to about {}. To skip it, set compare_hashes = false in the `rollout` block",
         estimate::read(db_size)
     );
-    (compares && db_size >= MAX_CHEAP_HASH).then(|| Note::of(PlanRule::DataEqual, text))
+    (compares && db_size >= MAX_CHEAP_HASH).then(|| Note::warning(PlanRule::DataEqual, text))
 }
 
 fn corrected_at_start(rungs: &[Rung], survey: &Survey<'_>) -> Vec<MemberName> {
@@ -164,16 +163,16 @@ fn corrected_at_start(rungs: &[Rung], survey: &Survey<'_>) -> Vec<MemberName> {
 
 fn correction_warning(name: &MemberName) -> Note {
     let text = "its raft snapshot has stale voters. It gets the listed ones before the member is started";
-    Note { member: Some(name.clone()), ..Note::of(PlanRule::RaftVoters, text) }
+    Note { member: Some(name.clone()), ..Note::warning(PlanRule::RaftVoters, text) }
 }
 
 fn fork_warning(problem: Problem) -> Note {
     let text = format!("{}. This plan changes only the declared members", problem.observed);
-    Note::of(PlanRule::ClusterIdentity, text)
+    Note::warning(PlanRule::ClusterIdentity, text)
 }
 
 fn other_name_warning(problem: Problem) -> Note {
-    Note::of(PlanRule::ClusterIdentity, Problem::observed(&problem.observed).fix(problem.joined_fix()))
+    Note::warning(PlanRule::ClusterIdentity, Problem::observed(&problem.observed).fix(problem.joined_fix()))
 }
 
 pub(in crate::plan) fn number_steps(rungs: &mut [Rung]) {

@@ -90,6 +90,10 @@ impl Violation<'_> {
     /// Under a rule whose grade is `Decision`, the plan then waits for the user to accept it.
     pub fn warn(self, problem: impl Into<Problem>) {
         let Self { findings, rule, member, source, .. } = self;
+        debug_assert!(
+            PlanRule::from_id(&rule).is_none_or(PlanRule::may_warn),
+            "the catalogue does not say why {rule} is harmless"
+        );
         let Problem { observed, fixes, .. } = problem.into();
         findings.warnings.push(Note { member, source, ..Problem::observed(observed).fixes(fixes).under(rule) });
     }

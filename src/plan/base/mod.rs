@@ -8,6 +8,6 @@ pub(crate) mod findings;
 pub(super) mod hold;
 pub(super) mod input;
 pub mod layout;
-mod managed_files;
+pub(crate) mod managed_files;
 pub(crate) mod releases;
 pub(crate) mod transition;

@@ -7,6 +7,7 @@ use crate::facts::survey::Survey;
 use crate::knowledge::Feature;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
+use crate::plan::model::Note;
 use crate::plan::model::{Action, Plan, Refusal, ReleasePin, Step};
 use crate::plan::rules::PlanRule;
 use crate::spec::capabilities::MemberAccess;
@@ -134,10 +135,32 @@ pub(in crate::plan) fn check_restore_tool<'p>(
     }
 }
 
-/// Warns if the hosts are to get a release that no known checksum has verified.
-pub(in crate::plan) fn warn_unverified(pins: &BTreeMap<String, &ReleasePin>, findings: &mut Findings) {
-    if let Some(pin) = pins.values().find(|pin| pin.checked == crate::units::Verification::FirstUse) {
-        findings.rule(PlanRule::ReleaseChecksum).warn(format!("the checksum of etcd {} is unverified", pin.version));
+/// Reports each release for the hosts that no known checksum has verified.
+pub(in crate::plan) fn warn_unverified(
+    survey: &Survey<'_>,
+    pins: &BTreeMap<String, &ReleasePin>,
+    findings: &mut Findings,
+) {
+    let installed: Vec<_> = survey.members.iter().filter_map(|member| member.facts()?.binary.sha256).collect();
+    for pin in pins.values().filter(|pin| pin.checked == crate::units::Verification::FirstUse) {
+        let ReleasePin { version, arch, source, .. } = pin;
+        let is_in_use = pin.binaries.get("etcd").is_some_and(|etcd| installed.contains(&etcd.sha256));
+        match pin.archive_sha256 {
+            Some(digest) if !is_in_use && !source.starts_with("file:") => {
+                let fix = format!(
+                    "If that digest is right, add sha256 = {{ \"{version}-{arch}\" = \"{digest}\" }} to the `release` block"
+                );
+                let problem = Problem::observed(format!("no checksum verifies {source}")).fix(fix);
+                findings.rule(PlanRule::ReleaseUnverified).warn(problem);
+            }
+            _ => {
+                let warning =
+                    Note::warning(PlanRule::ReleaseChecksum, format!("the checksum of etcd {version} is unverified"));
+                if !findings.warnings.contains(&warning) {
+                    findings.warnings.push(warning);
+                }
+            }
+        }
     }
 }
 

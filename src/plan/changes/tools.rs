@@ -36,7 +36,7 @@ fn plan_update(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
     let pins = releases::pins(input, &survey, &mut findings);
-    releases::warn_unverified(&pins, &mut findings);
+    releases::warn_unverified(&survey, &pins, &mut findings);
     let mut tools = Vec::new();
     let mut programs = BTreeSet::new();
     for member in &survey.members {

@@ -1,5 +1,6 @@
 //! The last step of every planner: the runtime reviews the plan, whichever command has made it.
 
+use super::relevance;
 use crate::plan::base::input::Input;
 use crate::plan::commands::rollback::Rollback;
 use crate::plan::model::{Plan, Refusal, StopConditions};
@@ -13,6 +14,7 @@ pub(crate) trait Decision: Sized {
     fn reviewed(mut self, input: &Input<'_>) -> Result<Self, Vec<Refusal>> {
         if let Some(plan) = self.plan_mut() {
             planner(&input.cluster.runtime).review(plan, input.cluster, input.inventory)?;
+            relevance::keep_relevant(plan, input);
         }
         Ok(self)
     }
@@ -55,7 +57,6 @@ without_plan!((), MemberName, StopConditions, Vec<String>);
 mod tests {
     use super::*;
     use crate::facts::pod::{MemberPod, SetFacts, SetManager};
-    use crate::plan::rules::PlanRule;
     use crate::plan::tests::builders::healthy;
     use crate::spec::model::{Runtime, StatefulSet};
 
@@ -75,6 +76,9 @@ mod tests {
         let set = SetFacts { manager: Some(SetManager::Flux), ..SetFacts::default() };
         situation.view("m1").pod = Some(Box::new(MemberPod { set, ..MemberPod::default() }));
         let reviewed = situation.with_input(|input| Some(plan).reviewed(input)).unwrap().unwrap();
-        assert!(reviewed.warnings.iter().any(|note| note.is(PlanRule::StatefulSetOwner)));
+        assert_eq!(
+            reviewed.accept_options(),
+            ["-accept=context-unpinned", "-accept=sync-during-run", "-accept=undone-by-owner"]
+        );
     }
 }

@@ -261,7 +261,7 @@ fn backup_note(backup: Option<&BackupAction>, request: &DestroyRequest) -> Optio
         }
         None => format!("an interrupted run took the final backup {}", request.begun.as_ref()?.backup.as_ref()?),
     };
-    Some(Note::of(PlanRule::FinalBackup, text))
+    Some(Note::warning(PlanRule::FinalBackup, text))
 }
 
 fn removal_step(member: &SurveyedMember<'_>) -> Step {

@@ -24,7 +24,7 @@ pub(crate) type Boots = BTreeMap<MemberName, Result<BootFacts, String>>;
 
 pub(crate) struct RebootRequest<'a> {
     pub if_required: bool,
-    pub is_unattended: bool,
+
     pub boots: &'a Boots,
     /// The turns of the unfinished runs that this plan continues, newest first.
     pub earlier: &'a [EarlierTurn],
@@ -224,17 +224,8 @@ fn check_neighbors(member: &SurveyedMember<'_>, request: &RebootRequest<'_>, fin
         );
     }
     if other_processes(member.view) > request.neighbors_of(name).count() {
-        let observed =
-            "its host runs another etcd that the spec does not declare, so its quorum is not checked".to_owned();
-        let violation = findings.rule(PlanRule::RebootNeighbors).member(member.view);
-        match request.is_unattended {
-            true => violation.refuse(
-                Problem::observed(observed).expected("an unattended reboot must see every cluster on the host").fix(
-                    fix!("declare that cluster in this spec, or run ", quorate!("reboot", "-if-required"), " yourself"),
-                ),
-            ),
-            false => violation.warn(observed),
-        }
+        let text = "its host runs another etcd that the spec does not declare, so its quorum is not checked";
+        findings.rule(PlanRule::UndeclaredEtcd).member(member.view).warn(text);
     }
 }
 

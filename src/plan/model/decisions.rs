@@ -10,6 +10,10 @@ impl PlanRule {
     pub(crate) fn is_decision(self) -> bool {
         self.definition().rule.kind == RuleKind::Decision
     }
+
+    pub(crate) fn may_warn(self) -> bool {
+        self.is_decision() || self.definition().rule.harmless.is_some()
+    }
 }
 
 impl Note {
@@ -25,7 +29,23 @@ impl Plan {
     }
 
     pub(crate) fn open_decisions(&self) -> impl Iterator<Item = &Note> {
-        self.decisions().filter(|note| !self.accepted.contains(&note.rule))
+        self.decisions().filter(|note| !self.is_accepted(&note.rule))
+    }
+
+    /// Whether the user or the spec has accepted the decisions of this rule.
+    pub(crate) fn is_accepted(&self, rule: &RuleId) -> bool {
+        self.accepted.contains(rule) || self.is_accepted_by_spec(rule)
+    }
+
+    fn is_accepted_by_spec(&self, rule: &RuleId) -> bool {
+        self.declared.accepted.iter().any(|decision| decision.name() == rule.as_str())
+    }
+
+    /// Turns the decisions of a rule into warnings of another, where the plan makes them harmless.
+    pub(in crate::plan) fn regrade(&mut self, decision: PlanRule, warning: PlanRule) {
+        for note in self.warnings.iter_mut().filter(|note| note.is(decision)) {
+            note.rule = warning.into();
+        }
     }
 
     pub(crate) fn open_rules(&self) -> BTreeSet<RuleId> {
@@ -42,7 +62,8 @@ impl Plan {
 
     /// Returns the options that accept every decision of the plan.
     pub(crate) fn accept_options(&self) -> Vec<String> {
-        accept_options(&self.decisions().map(|note| note.rule.clone()).collect())
+        let rules = self.decisions().map(|note| note.rule.clone());
+        accept_options(&rules.filter(|rule| !self.is_accepted_by_spec(rule)).collect())
     }
 
     /// Refuses each open decision. `command` must go ahead with all of them, so that one more command is enough.
@@ -54,6 +75,9 @@ impl Plan {
                 .expected(rule.map(|rule| rule.why.trim_end_matches('.')).unwrap_or_default())
                 .or_fix(|| rule.map(|rule| (rule.fix)()).unwrap_or_default());
             refusal.extend_fix(fix!(". If you accept the risk, run ", command()));
+            if rule.is_some_and(|rule| rule.standing) {
+                refusal.extend_fix(format!(", or add \"{}\" to `accept` in the cluster block", note.rule));
+            }
             refusal
         };
         let refusals: Vec<Refusal> = self.open_decisions().map(refuse).collect();
@@ -63,4 +87,20 @@ impl Plan {
 
 pub(crate) fn accept_options(rules: &BTreeSet<RuleId>) -> Vec<String> {
     rules.iter().map(|rule| format!("-accept={rule}")).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::spec::model::StandingDecision;
+
+    #[test]
+    fn what_a_spec_accepts_is_a_decision() {
+        for decision in StandingDecision::ALL {
+            assert!(
+                PlanRule::from_id(&RuleId::named(decision.name())).is_some_and(PlanRule::is_decision),
+                "{decision:?}"
+            );
+        }
+    }
 }

@@ -320,7 +320,10 @@ impl Plan {
 
     /// Whether the plan only finishes turns that earlier runs have left.
     pub(crate) fn only_ends_turns(&self) -> bool {
+        let defragments = self.steps().any(|step| matches!(step.action, Action::Defragment(_)));
         self.all_work().any(|work| matches!(work, Work::EndTurn(..)))
+            && !defragments
+            && self.member_actions().all(MemberAction::only_starts)
     }
 
     /// Returns whether any step stages a release on a host.

@@ -18,6 +18,12 @@ impl Problem<RuleId> {
         problem.into().under(rule.into())
     }
 
+    /// Returns a warning or a decision about the whole cluster.
+    pub fn warning(rule: PlanRule, problem: impl Into<Problem>) -> Self {
+        debug_assert!(rule.may_warn(), "the catalogue does not say why {} is harmless", rule.name());
+        Self::of(rule, problem)
+    }
+
     /// Returns a problem of the whole cluster that follows from a fact about etcd.
     pub fn of_fact(fact: &Fact, problem: impl Into<Problem>) -> Self {
         Self { source: fact.sources.first().map(ToString::to_string), ..problem.into().under(fact.into()) }

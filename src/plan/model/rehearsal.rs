@@ -5,7 +5,9 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
+use super::Note;
 use super::{Action, MembershipChange, Plan, Step};
+use crate::plan::rules::PlanRule;
 use crate::units::{MemberName, Timestamp, Version};
 
 /// The result of a rehearsal, in brief.
@@ -81,6 +83,16 @@ impl PhaseKind {
 }
 
 impl Plan {
+    /// Records the verdict of the latest rehearsal of the change. A failure is a decision.
+    pub(crate) fn set_rehearsal(&mut self, verdict: RehearsalVerdict) {
+        self.warnings.retain(|note| !note.is(PlanRule::RehearsalFailed));
+        if verdict.failure.is_some() {
+            let text = format!("the rehearsal of this change at {} has failed", verdict.at.whole_second());
+            self.warnings.push(Note::warning(PlanRule::RehearsalFailed, text));
+        }
+        self.rehearsal = Some(Box::new(verdict));
+    }
+
     /// Returns the changes, in all rungs, that a clone without the `omitted` options does not get.
     pub(crate) fn unrehearsed(&self, omitted: &[String]) -> BTreeSet<Unrehearsed> {
         let options = omitted.iter().filter(|name| self.declared.settings.contains_key(*name));

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::facts::clients::KnownClients;
 use crate::facts::data_move::{TargetFacts, TargetQuery};
 use crate::facts::inventory::Damage;
 use crate::facts::log_end::DatabasePosition;
@@ -92,6 +93,8 @@ pub(crate) enum Lookup {
     StoredLearners,
     /// The users and roles.
     Auth,
+    /// The clients that can be recognized by their keys.
+    Clients,
     KubeadmConfig,
 }
 
@@ -118,6 +121,7 @@ pub(crate) struct Gathered {
     /// It lacks the databases that could not be read.
     pub database_positions: BTreeMap<MemberName, DatabasePosition>,
     pub watchers: Watchers,
+    pub clients: KnownClients,
 }
 
 /// What decides whether rollback points or a recovery bump the revision.

@@ -17,7 +17,7 @@ pub(crate) fn warnings(doubts: &Doubts) -> Vec<Note> {
     for (reason, contents) in by_reason(&doubts.ignored) {
         texts.push(format!("{}, so the rebuild takes no files from there", describe(reason, &contents)));
     }
-    texts.into_iter().map(|text| Note::of(PlanRule::BackupOrigin, text)).collect()
+    texts.into_iter().map(|text| Note::warning(PlanRule::BackupOrigin, text)).collect()
 }
 
 /// Like [`warnings`], for a restore. It is a decision to install files of unproved origin as root, or to use a plain backup from a
@@ -34,7 +34,7 @@ pub(crate) fn for_restore(doubts: &Doubts, installs_files: bool) -> Vec<Note> {
     let (undecided, used) = doubts.used.iter().cloned().partition(needs_decision);
     let mut notes = warnings(&Doubts { used, ignored: doubts.ignored.clone() });
     let decisions = by_reason(&undecided).into_iter().map(|(reason, contents)| describe(reason, &contents));
-    notes.extend(decisions.map(|text| Note::of(PlanRule::BackupUnproved, text)));
+    notes.extend(decisions.map(|text| Note::warning(PlanRule::BackupUnproved, text)));
     notes
 }
 

@@ -3,11 +3,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::plan::base::draft::edit_steps;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::releases::test_restore_versions;
+use crate::plan::model::Action;
 use crate::plan::model::{Note, Plan, Refusal};
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
+use crate::spec::model::Verify;
 use crate::units::{Problem, Version};
 
 /// What is doubtful about the releases that were gathered.
@@ -31,6 +34,14 @@ pub(crate) enum SandboxGap {
 }
 
 impl SandboxGap {
+    /// Whether the program could read the user's files, and with them the keys to every host.
+    pub fn exposes_files(self) -> bool {
+        match self {
+            Self::Unavailable | Self::NoMounts => true,
+            Self::OldLandlock | Self::NeedsLoopback => false,
+        }
+    }
+
     fn describe(self) -> &'static str {
         match self {
             Self::Unavailable => "with your files and network, because neither namespaces nor Landlock are available",
@@ -47,7 +58,13 @@ impl SandboxGap {
 impl Provenance {
     /// Adds the warnings about the plan's releases and test restores.
     pub fn review(&self, cluster: &Cluster, plan: &mut Plan) -> Result<(), Vec<Refusal>> {
-        let mut warnings = self.check_runs(cluster, test_restore_versions(plan))?;
+        let mut warnings = match self.check_runs(cluster, test_restore_versions(plan)) {
+            // A backup that is verified by its hash is better than none.
+            Err(refusals) if plan.kind().only_reads() && !cluster.requires_sandbox => {
+                skip_test_restore(plan, &refusals)
+            }
+            checked => checked?,
+        };
         let unproved =
             plan.releases.iter().filter(|pin| self.unproved.contains(&(pin.version.clone(), pin.arch.clone())));
         warnings.extend(unproved.map(|pin| warn_unproved(&pin.version)));
@@ -68,6 +85,10 @@ impl Provenance {
             let violation = findings.rule(PlanRule::HostPrograms);
             if cluster.requires_sandbox {
                 violation.refuse(Problem::observed(text).expected("the spec sets require_sandbox = true"));
+            } else if gap.exposes_files() && !cluster.allows_no_sandbox {
+                violation.refuse(
+                    Problem::observed(text).expected("a program from a host must not get the keys to all other hosts"),
+                );
             } else {
                 violation.warn(text);
             }
@@ -77,12 +98,26 @@ impl Provenance {
     }
 }
 
+fn skip_test_restore(plan: &mut Plan, refusals: &[Refusal]) -> Vec<Note> {
+    edit_steps(plan, |step| {
+        if let Action::Backup(backup) = &mut step.action {
+            backup.verify = Verify::Hash;
+        }
+        true
+    });
+    let warning = |refusal: &Refusal| {
+        let text = format!("the backup is only verified by its hash. In a test restore, {}", refusal.observed);
+        Note::warning(PlanRule::HostPrograms, Problem::observed(text).fix(refusal.joined_fix()))
+    };
+    refusals.iter().map(warning).collect()
+}
+
 pub(crate) fn warn_unproved(version: &Version) -> Note {
     let text = format!(
         "etcd {version} is taken from the cache on trust, because its source cannot be reached to check it against its \
          checksum"
     );
-    Note::of(PlanRule::ReleaseChecksum, text)
+    Note::warning(PlanRule::ReleaseChecksum, text)
 }
 
 /// Adds those that the plan does not have yet.
@@ -100,7 +135,7 @@ mod tests {
     use crate::plan::tests::builders::{healthy, version};
 
     #[test]
-    fn a_test_restore_without_a_sandbox_is_a_warning_unless_the_spec_forbids_it() {
+    fn a_test_restore_without_a_sandbox_is_refused_unless_the_spec_allows_it() {
         let mut situation = healthy("3.5.33").to("3.5.37");
         let mut plan = situation.plan().unwrap();
         let count = |plan: &Plan| plan.warnings.iter().filter(|note| note.is(PlanRule::HostPrograms)).count();
@@ -110,6 +145,9 @@ mod tests {
         };
         exposed("3.6.14").review(&situation.cluster, &mut plan).unwrap();
         assert_eq!(count(&plan), 0);
+        assert!(exposed("3.5.37").review(&situation.cluster, &mut plan).is_err());
+
+        situation.cluster.allows_no_sandbox = true;
         exposed("3.5.37").review(&situation.cluster, &mut plan).unwrap();
         exposed("3.5.37").review(&situation.cluster, &mut plan).unwrap();
         assert_eq!(count(&plan), 1);

@@ -215,7 +215,7 @@ fn assert_shared_binary_warning(link_target: Option<String>) {
         host.processes.iter_mut().for_each(|process| process.exe = "/opt/etcd-v3.1.20/etcd".to_owned());
     });
     let warnings = case.plan().unwrap().warnings;
-    let text = &warnings.iter().find(|note| note.rule == "binary-of-others").unwrap().observed;
+    let text = &warnings.iter().find(|note| note.rule == "shared-binary").unwrap().observed;
     assert!(text.contains("etcd-events.service"), "{text}");
 }
 

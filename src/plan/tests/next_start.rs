@@ -5,6 +5,7 @@ use super::builders::*;
 use crate::drift::tests::scenario;
 use crate::drift::{Check, Severity};
 use crate::facts::inventory::{NextStart, PeerIdentity};
+use crate::plan::commands::decision::Decision as _;
 use crate::plan::model::Work;
 use crate::plan::rules::PlanRule;
 
@@ -48,13 +49,17 @@ fn such_an_option_is_removed_if_the_spec_allows_rewrites() {
     assert_eq!(arguments.len(), 3);
     assert!(arguments.into_iter().flatten().all(|argument| !argument.contains("enable-v2")));
     let warning = plan.warnings.iter().find(|note| note.is(PlanRule::FileManaged)).unwrap();
-    assert!(warning.observed.starts_with("Ansible manages") && warning.observed.contains("enable-v2"), "{warning:?}");
+    assert!(
+        warning.observed.starts_with("Ansible manages") && warning.joined_fix().contains("enable-v2"),
+        "{warning:?}"
+    );
+    assert_eq!(managed.with_input(|input| plan.reviewed(input)).unwrap().decisions().count(), 0);
 }
 
 #[test]
 fn a_certificate_that_the_running_peers_reject_stops_every_pass() {
     let replaced = healthy("3.5.37").host("m1", |host| {
-        let identity = PeerIdentity { certificate: "/pki/peer.crt".to_owned(), key: "/pki/peer.key".to_owned() };
+        let identity = PeerIdentity { certificate: "/pki/peer.crt".to_owned(), ..Default::default() };
         host.vitals.peer_identity = Some(identity);
         host.vitals.rejected_by = vec![name("m2"), name("m3")];
     });

@@ -42,10 +42,14 @@ fn changes(plan: &Plan) -> Vec<String> {
 }
 
 #[test]
-fn one_warning_names_the_package_until_its_advice_is_followed() {
+fn one_decision_names_the_package_until_its_advice_is_followed() {
     let warnings = |manager, is_protected| -> Vec<String> {
         let plan = packaged(healthy("3.1.20").to("3.2.32"), manager, is_protected).plan().unwrap();
-        plan.warnings.into_iter().filter(|note| note.rule == "binary-of-package").map(|note| note.observed).collect()
+        plan.warnings
+            .into_iter()
+            .filter(|note| note.rule == "undone-by-owner")
+            .map(|note| note.paragraph().to_string())
+            .collect()
     };
     for (manager, advice) in [
         (PackageManager::Dpkg, "`dpkg-divert --local --no-rename --add /usr/bin/etcd`"),
@@ -58,6 +62,8 @@ fn one_warning_names_the_package_until_its_advice_is_followed() {
         );
         assert!(text.contains(advice), "{text}");
         assert_eq!(warnings(manager, true), [""; 0]);
+        let patch = packaged(healthy("3.5.33").to("3.5.37"), manager, false).plan().unwrap();
+        assert!(patch.warnings.iter().any(|note| note.rule == "binary-of-package") && patch.decisions().count() == 0);
     }
 }
 

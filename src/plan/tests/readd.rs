@@ -82,10 +82,10 @@ fn member_that_cannot_be_readded_is_refused_up_front() {
 }
 
 #[test]
-fn old_default_ports_cause_a_warning() {
+fn old_default_ports_need_a_decision() {
     let without = up().facts("m2", |facts| facts.options.retain(|option| option.name != "listen-client-urls"));
     let plan = without.plan().unwrap();
-    let warned = plan.warnings.iter().find(|note| note.rule == "default-port-4001-gone").unwrap();
+    let warned = plan.warnings.iter().find(|note| note.rule == "clients-locked-out").unwrap();
     assert!(warned.observed.contains("m2") || warned.member == Some(name("m2")), "{warned:?}");
     assert!(up().plan().unwrap().warnings.iter().all(|note| !note.rule.as_str().starts_with("default-port")));
 }

@@ -82,7 +82,7 @@ fn a_patch_that_can_lock_out_clients_is_announced_where_it_applies() {
         Vec::from_iter(planned(situation).warnings.into_iter().map(|note| note.rule.to_string()))
     };
     let with_auth = |running, enabled| healthy(running).to("3.5.33").every_etcd(|etcd| etcd.auth_enabled = enabled);
-    let login = "login-for-members-and-leases".to_owned();
+    let login = "clients-locked-out".to_owned();
     assert!(warned(with_auth("3.5.16", Some(true))).contains(&login));
     assert!(!warned(with_auth("3.5.16", Some(false))).contains(&login));
     assert!(!warned(with_auth("3.5.30", Some(true))).contains(&login));

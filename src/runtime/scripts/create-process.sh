@@ -15,6 +15,8 @@ main() {
     # Write the arguments first, because they identify which member owns the directory.
     must "writing $dir/env" write_file "$dir/env" 600 print_line "$env"
     must "writing $dir/args" write_file "$dir/args" 600 print_line "$args"
+    # The directory may be inside the checkout of the spec, and gets the member's keys.
+    must "writing $dir/.gitignore" write_file "$dir/.gitignore" 600 print_line '*'
     must "copying $source to $dir/etcd" install_program "$source" "$dir/etcd"
     finish ok
 }
@@ -51,7 +53,7 @@ refuse_existing() {
                 digest "$dir/etcd"
                 [ "$digest" = "$wanted" ] || refuse exists "$dir/etcd is a different build from $source"
                 ;;
-            .etcd.quorate-part | args.part* | env.part* | pki | *.quorate.json) ;;
+            .etcd.quorate-part | args.part* | env.part* | pki | *.quorate.json | .gitignore | .gitignore.part*) ;;
             *)
                 [ "$dir/$name" = "$data" ] || refuse exists "$dir/$name"
                 ;;

@@ -84,7 +84,11 @@ report_contents() {
 report_access() {
     owner=$(stat -c %U -- "$data/member" 2>/dev/null) || return 0
     resolve "${to%/*}/"
-    runuser -u "$owner" -- true 2>/dev/null || return 0
-    runuser -u "$owner" -- test -x "$near" 2>/dev/null || emit denied "$owner $near"
-    [ "$near" != "$resolved" ] || runuser -u "$owner" -- test -w "$near" 2>/dev/null || emit foreign-parent yes
+    as_owner true || return 0
+    as_owner test -x "$near" || emit denied "$owner $near"
+    [ "$near" != "$resolved" ] || as_owner test -w "$near" || emit foreign-parent yes
+}
+
+as_owner() { # COMMAND...
+    runuser -u "$owner" -- "$@" 2>/dev/null || chroot --userspec="$owner" / "$@" 2>/dev/null
 }

@@ -114,8 +114,10 @@ try_program() { # DATA WAL COPY SECONDS LINES ACCOUNT HOME ARCH BINARY ARGUMENT.
     if [ -n "$account" ] && [ "$account" != "$(id -un)" ]; then
         if command -v setpriv >/dev/null 2>&1; then
             set -- setpriv --reuid "$account" --regid "$(id -g -- "$account")" --init-groups -- "$@"
-        else
+        elif command -v runuser >/dev/null 2>&1; then
             set -- runuser -u "$account" -- "$@"
+        else
+            set -- chroot --skip-chdir --userspec="$account" / "$@"
         fi
     fi
     # shellcheck disable=SC2016

@@ -19,7 +19,9 @@ use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::session::base::locks::run_under_way;
 use crate::session::observation::kubeadm;
+use crate::session::observation::observe::PROBE_DEADLINE;
 use crate::session::observation::observe::{Scope, run_on_hosts};
+use crate::session::planning::packages;
 use crate::session::planning::releases::pin;
 use crate::session::stored::records::changing_runs;
 use crate::spec::capabilities::MemberAccess;
@@ -245,6 +247,10 @@ impl Session {
             .any(|view| view.etcd.known().is_some_and(|etcd| etcd.auth_enabled == Some(true)))
         {
             auth::look_up(&self.cluster, &mut live.observation).await;
+        }
+        if purpose == Purpose::Plan {
+            let members = &mut live.observation.inventory.members;
+            packages::look_up(&self.cluster, members, &live.hosts, PROBE_DEADLINE.duration()).await;
         }
         let inventory = live.observation.inventory.clone();
         live.close().await;

@@ -33,7 +33,7 @@ impl Session {
         let plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
         let Some(mut plan) = plan else { return Ok(None) };
         first_member::attach(&mut plan, self.unfinished_pass());
-        self.warn_of_pending_work(&mut plan);
+        self.add_pending_work(&mut plan, &live);
         Ok(Some(Planned { plan: self.with_adjusted_estimates(plan), live }))
     }
 
@@ -47,13 +47,8 @@ impl Session {
         let is_unattended = scope == RebootScope::Unattended;
         // `maintain` has finished what earlier runs owe in a run of its own.
         let earlier = if is_unattended { Vec::new() } else { self.unfinished_reboots()? };
-        let request = RebootRequest {
-            if_required: scope != RebootScope::AllHosts,
-            is_unattended,
-            boots,
-            earlier: &earlier,
-            neighbors: &[],
-        };
+        let request =
+            RebootRequest { if_required: scope != RebootScope::AllHosts, boots, earlier: &earlier, neighbors: &[] };
         let mut rebooted = boots.clone();
         rebooted.retain(|name, _| request.turn(name) == Turn::Reboot);
         let neighbors = &Box::pin(self.open_neighbors(live, &rebooted, is_unattended)).await?;

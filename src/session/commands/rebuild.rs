@@ -26,6 +26,7 @@ use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::session::change::setup_records::StoredSetup;
 use crate::session::observation::observe::{Live, run_on_hosts};
+use crate::spec::model::Verify;
 use crate::spec::model::{Certificates, Member, Pem};
 use crate::units::{Hinted, MemberName, Revision, Timestamp};
 
@@ -191,6 +192,8 @@ impl Session {
             }
             return Ok(outlook::of_external(&self.cluster, &recorded, needs_token));
         }
+        let lacks_test_restore =
+            backup.manifest.verify == Verify::Hash && self.cluster.backup.verify == Verify::Restore;
         let examined = Examined::by_manifest(&backup.manifest);
         let is_kubernetes = backup.manifest.setup.as_ref().is_some_and(|setup| setup.kubernetes);
         let source = self.restore_source(
@@ -212,6 +215,9 @@ impl Session {
             packed: &|_| false,
         };
         let mut outlook = outlook::of(&from, &recorded, Timestamp::now());
+        if lacks_test_restore && self.cluster.runtime.uses_images() {
+            outlook.in_place.push(outlook::untested(&newest.id));
+        }
         if needs_token && !recorded.values().any(|member| member.has_server_token()) {
             outlook.kept_elsewhere.push(outlook::token_of_clients());
         }

@@ -248,7 +248,7 @@ impl Session {
         provenance::add_warnings(&mut plan, exposure);
         if request.omits_leased_keys {
             let text = "every key that has a lease is left out, whether it is a lock or data that expires";
-            plan.warnings.push(Note::of(PlanRule::KeysSkipped, text));
+            plan.warnings.push(Note::warning(PlanRule::KeysSkipped, text));
         }
         if plan.copy.is_none() {
             self.note_former_client_urls(&mut plan, &restore.opened, inventory);
@@ -261,7 +261,7 @@ impl Session {
         {
             let text = "authentication is on in the backup. Unless quorate's certificate names a user with the root role, \
                         set `user` and `password` in the `client` block, or it cannot check the restored members";
-            plan.warnings.push(Note::of(PlanRule::LetIn, text));
+            plan.warnings.push(Note::warning(PlanRule::LetIn, text));
         }
         let mut doubts = opened.doubts.clone();
         let installs_files = live.installations.values().any(|setup| !setup.files.is_empty());

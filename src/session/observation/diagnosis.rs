@@ -64,7 +64,7 @@ impl Session {
     /// Only `apply` may bring such a cluster back.
     pub(in crate::session) fn warn_if_partly_destroyed(&self, plan: &mut Plan, live: &Live) {
         for refusal in self.require_not_partly_destroyed(live).err().into_iter().flatten() {
-            plan.warnings.push(Note::of(PlanRule::DestroyFinished, refusal.under(())));
+            plan.warnings.push(Note::warning(PlanRule::DestroyFinished, refusal.under(())));
         }
     }
 

@@ -189,10 +189,14 @@ impl Session {
         }
         observation.inventory.addresses = baseline.addresses();
         self.look_up_addresses(&mut observation.inventory, &hosts).await;
-        Box::pin(links::complete(&self.cluster, &mut observation.inventory, &hosts, &peers, &options)).await;
-        Box::pin(super::peer_trials::look_up(&mut observation.inventory, &hosts)).await;
-        Box::pin(progress::look_up(&mut observation)).await;
-        Box::pin(super::tools::look_up(&self.cluster, &mut observation.inventory.members, &hosts)).await;
+        // The handshakes take three round trips, so they run beside the other lookups.
+        let before_lookups = observation.inventory.clone();
+        let (trials, ()) = tokio::join!(Box::pin(super::peer_trials::run(&before_lookups, &hosts)), async {
+            Box::pin(links::complete(&self.cluster, &mut observation.inventory, &hosts, &peers, &options)).await;
+            Box::pin(progress::look_up(&mut observation)).await;
+            Box::pin(super::tools::look_up(&self.cluster, &mut observation.inventory.members, &hosts)).await;
+        });
+        super::peer_trials::record(&mut observation.inventory, trials);
         let gathered = Gathered { controller_arch: Platform::of_controller().arch, ..Gathered::default() };
         Ok(Live {
             hosts,

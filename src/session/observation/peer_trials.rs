@@ -1,61 +1,150 @@
 //! Finds the members that could not connect to their peers again. etcd reads its CA only at the start, and keeps its
 //! connections, so a cluster with such members looks healthy.
 
-use super::connect::Hosts;
+use std::sync::Arc;
+use std::time::Duration;
+
 use crate::erased::join_all;
-use crate::facts::inventory::{Inventory, ListedMember, Observed};
+use crate::etcd::Dialer;
+use crate::etcd::accepts;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::inventory::{Inventory, ListedMember, Observed, PeerIdentity, Untried};
 use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::url_list::{LISTEN_PEER, urls};
+use crate::facts::urls::address_of;
+use crate::facts::urls::scheme_and_port;
 use crate::health::member_list;
-use crate::runtime::peer_trial::{self, PeerTrial};
+use crate::host::Host;
+use crate::observe::proxy;
+use crate::pki::to_pem;
+use crate::session::observation::connect::Hosts;
 use crate::units::MemberName;
 
-/// Costs a round trip for a member with peer TLS or a proxy. The times of its files prove nothing, because a copy can keep them.
-pub(super) async fn look_up(inventory: &mut Inventory, hosts: &Hosts) {
+const DIAL_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// What the new connections of one member have shown.
+#[derive(Default)]
+pub(super) struct PeerTrials {
+    rejected_by: Vec<MemberName>,
+    cut_off: Vec<String>,
+    untried: Vec<Untried>,
+}
+
+struct Peer<'a> {
+    member: &'a SurveyedMember<'a>,
+    url: &'a str,
+}
+
+impl Peer<'_> {
+    /// While URLs change, the member list may have one that the process does not serve. The check of the links covers that.
+    fn serves_tls(&self) -> bool {
+        let listens = |facts: &MemberFacts| {
+            // A container may publish its port under another number.
+            let is_mapped = facts.container.as_ref().is_some_and(|container| container.ports.is_some());
+            let is_same = |own: &String| {
+                own.starts_with("https:") && (is_mapped || scheme_and_port(own) == scheme_and_port(self.url))
+            };
+            urls(facts, LISTEN_PEER).iter().any(is_same)
+        };
+        self.url.starts_with("https:") && self.member.facts().is_none_or(listens)
+    }
+}
+
+/// Returns a result for each member of the inventory, in order.
+pub(super) async fn run(inventory: &Inventory, hosts: &Hosts) -> Vec<PeerTrials> {
     let survey = Survey::from_inventory(inventory);
-    let Some(list) = member_list::newest(&survey) else { return };
-    let each = survey.members.iter().map(async |member| {
-        let host = hosts.get(&member.view.name)?.as_ref().ok()?;
-        let peers = peer_urls(&survey, member, list);
-        let failed = peer_trial::run(host, &trial(member, &peers)?).await.ok()?;
-        let rejecting = peers.iter().filter(|(_, url)| failed.rejected.iter().any(|rejected| rejected == url));
-        let mut rejected_by: Vec<MemberName> = rejecting.map(|(name, _)| (*name).clone()).collect();
-        rejected_by.dedup();
-        Some((rejected_by, failed.cut_off))
-    });
-    let results = join_all(each).await;
-    for (view, result) in inventory.members.iter_mut().zip(results) {
-        if let (Observed::Known(host), Some((rejected_by, cut_off))) = (&mut view.host, result) {
-            host.vitals.rejected_by = rejected_by;
-            host.vitals.cut_off_by_proxy = cut_off;
+    let Some(list) = member_list::newest(&survey) else { return Vec::new() };
+    let each = survey.members.iter().map(async |member| try_peers(member, &peers(&survey, member, list), hosts).await);
+    join_all(each).await.into_iter().map(Option::unwrap_or_default).collect()
+}
+
+pub(super) fn record(inventory: &mut Inventory, results: Vec<PeerTrials>) {
+    for (view, trials) in inventory.members.iter_mut().zip(results) {
+        if let Observed::Known(host) = &mut view.host {
+            host.vitals.rejected_by = trials.rejected_by;
+            host.vitals.cut_off_by_proxy = trials.cut_off;
+            host.vitals.untried.extend(trials.untried);
         }
     }
 }
 
 /// Returns the URLs of the other members that respond.
-fn peer_urls<'a>(
-    survey: &'a Survey<'a>,
-    member: &SurveyedMember<'_>,
-    list: &'a [ListedMember],
-) -> Vec<(&'a MemberName, &'a str)> {
-    let mut urls = Vec::new();
-    for peer in survey.members.iter().filter(|peer| peer.view.name != member.view.name && peer.etcd().is_some()) {
-        let own = peer.entry_in(list).into_iter().flat_map(|entry| &entry.peer_urls);
-        urls.extend(own.filter(|url| url.starts_with("http")).map(|url| (&peer.view.name, url.as_str())));
+fn peers<'a>(survey: &'a Survey<'a>, member: &SurveyedMember<'_>, list: &'a [ListedMember]) -> Vec<Peer<'a>> {
+    let mut peers = Vec::new();
+    for other in survey.members.iter().filter(|other| other.view.name != member.view.name && other.etcd().is_some()) {
+        let urls = other.entry_in(list).into_iter().flat_map(|entry| &entry.peer_urls);
+        peers.extend(urls.filter(|url| url.starts_with("http")).map(|url| Peer { member: other, url }));
     }
-    urls
+    peers
 }
 
-fn trial<'a>(member: &SurveyedMember<'a>, peers: &[(&MemberName, &'a str)]) -> Option<PeerTrial<'a>> {
+/// Returns `None` if the member does not run, or its host cannot be observed.
+async fn try_peers(member: &SurveyedMember<'_>, peers: &[Peer<'_>], hosts: &Hosts) -> Option<PeerTrials> {
+    member.own_process()?;
+    let host = hosts.get(&member.view.name)?.as_ref().ok()?;
     let vitals = &member.host()?.vitals;
-    let identity = vitals.peer_identity.as_ref();
-    let urls = || peers.iter().map(|(_, url)| *url);
-    let with_certificate: Vec<&str> = urls().filter(|url| identity.is_some() && url.starts_with("https:")).collect();
+    let proxies = &vitals.surroundings.proxies;
     // The proxy may be reachable only from the network of the container.
     let has_own_network = member.facts()?.container.as_ref().is_some_and(|container| container.ports.is_some());
-    let is_diverted = |url: &&str| !has_own_network && vitals.surroundings.proxies.divert(url);
-    let through_proxy: Vec<&str> = urls().filter(is_diverted).collect();
-    if with_certificate.is_empty() && through_proxy.is_empty() {
-        return None;
+
+    let with_tls: Vec<(&Peer<'_>, &PeerIdentity)> = peers
+        .iter()
+        .filter(|peer| peer.serves_tls())
+        .filter_map(|peer| Some(peer).zip(vitals.peer_identity.as_ref()))
+        .collect();
+    let diverted: Vec<&str> =
+        peers.iter().map(|peer| peer.url).filter(|url| !has_own_network && proxies.divert(url)).collect();
+    let (trusted, reached) = tokio::join!(
+        join_all(with_tls.iter().map(|(peer, identity)| is_trusted(host, identity, peer, hosts))),
+        join_all(diverted.iter().map(|url| proxy::reaches(host, proxies.proxy_for(url), url))),
+    );
+
+    let mut trials = PeerTrials::default();
+    for ((peer, _), is_trusted) in with_tls.iter().zip(trusted) {
+        let peer = peer.member.view.name.clone();
+        match is_trusted {
+            Some(true) => {}
+            Some(false) => trials.rejected_by.push(peer),
+            None => trials.untried.push(Untried::PeerTrust { peer }),
+        }
     }
-    Some(PeerTrial { pid: member.own_process()?.pid, identity, with_certificate, through_proxy })
+    trials.rejected_by.dedup();
+    for (url, is_reached) in diverted.into_iter().map(str::to_owned).zip(reached) {
+        match is_reached {
+            Some(true) => {}
+            Some(false) => trials.cut_off.push(url),
+            None => trials.untried.push(Untried::Proxy { url }),
+        }
+    }
+    Some(trials)
+}
+
+/// Returns whether the peer's process accepts the certificate. A handshake proves that. Its CA file is the next best evidence,
+/// if that has not changed since the process started.
+async fn is_trusted(from: &Host, identity: &PeerIdentity, peer: &Peer<'_>, hosts: &Hosts) -> Option<bool> {
+    let vitals = peer.member.host().map(|host| &host.vitals).filter(|vitals| vitals.has_loaded_peer_authorities);
+    let by_file = vitals.map(|vitals| vitals.peer_authorities.iter().any(|ca| ca.anchors(&identity.chain)));
+    // A firewall usually keeps the controller from the peer port, and each attempt would wait for its timeout.
+    if from.dials_directly() && by_file == Some(true) {
+        return by_file;
+    }
+    let by_handshake = match (&identity.key, dialer(from, peer, hosts)) {
+        (Some(key), Some(dial)) => accepts(&dial, (&to_pem(&identity.chain), key.pem())).await,
+        _ => None,
+    };
+    by_handshake.or(by_file)
+}
+
+fn dialer(from: &Host, peer: &Peer<'_>, hosts: &Hosts) -> Option<Dialer> {
+    let (address, port) = address_of(peer.url)?;
+    // Only a pod needs its own connection for that, so a peer whose host is unreachable can still be tried.
+    let to = hosts.get(&peer.member.view.name).and_then(|host| host.as_ref().ok()).unwrap_or(from).clone();
+    let from = from.clone();
+    let address = address.to_owned();
+    Some(Arc::new(move || {
+        let from = from.clone();
+        let to = to.clone();
+        let address = address.clone();
+        Box::pin(async move { to.dial_from(&from, (&address, port), DIAL_TIMEOUT).await })
+    }))
 }

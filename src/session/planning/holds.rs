@@ -5,10 +5,9 @@ use crate::execute::ExecuteError;
 use crate::facts::holds::{Hold, Pause, Reservation};
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
-use crate::plan::commands::unattended::Owed;
-use crate::plan::model::{Note, Plan};
+use crate::plan::commands::pending_work;
+use crate::plan::model::Plan;
 use crate::plan::preconditions::checks::restart::doubt_about_next_start;
-use crate::plan::rules::PlanRule;
 use crate::runtime::activity;
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
@@ -98,19 +97,14 @@ impl Session {
         Ok(hold.or(doubt).or_else(|| is_edited.then(|| "its unit was edited since the last apply".to_owned())))
     }
 
-    /// A person may disrupt members in spite of a reservation or an unfinished turn, but must know of them.
-    pub(in crate::session) fn warn_of_pending_work(&self, plan: &mut Plan) {
-        if !plan.steps().any(|step| step.action.disrupts().is_some()) {
+    /// Makes a plan that disrupts members heed the reservation, and finish the turns that earlier runs have left.
+    pub(in crate::session) fn add_pending_work(&self, plan: &mut Plan, live: &Live) {
+        // Most plans of a fleet are empty, and then only a hook could be owed.
+        if plan.is_empty() && self.cluster.hooks.is_empty() {
             return;
         }
         let holds = self.stored_holds().unwrap_or_default();
-        for reservation in holds.iter().filter(|hold| matches!(hold, Hold::Reservation(_))) {
-            let text = format!("{reservation}, so that member may go down during this run");
-            plan.warnings.push(Note::of(PlanRule::NotReserved, text));
-        }
         let owed = self.owed().unwrap_or_default().unwrap_or_default();
-        for turn in owed.iter().filter(|owed| matches!(owed, Owed::Turn(turn) if turn.hooks.is_some())) {
-            plan.warnings.push(Note::of(PlanRule::NothingOwed, format!("{turn}, so it may still be out of service")));
-        }
+        pending_work::add(plan, &self.plain_input(&live.observation.inventory), &holds, &owed);
     }
 }

@@ -146,7 +146,7 @@ fn declared_archives(session: &Session) -> Vec<ReleaseSource> {
 }
 
 async fn find_archive(sources: &[ReleaseSource], image: &Image, cache: &Path) -> Option<Found> {
-    match find(sources, &image.version, &image.platform, cache, |_| None, &|_| ()).await {
+    match find(sources, &image.version, &image.platform, cache, &|_| ()).await {
         Ok(found) => Some(found),
         Err(error @ ArtifactError::NoSource { .. }) => {
             tracing::debug!(%error, "the image's release has no archive");

@@ -124,6 +124,7 @@ impl Session {
             Lookup::Packages => packages::look_up(&self.cluster, members, hosts, timeout).await,
             Lookup::V2Content => v2_left::look_up(observation, &plain, (&nonce, timeout)).await,
             Lookup::Auth => crate::observe::auth::look_up(&self.cluster, observation).await,
+            Lookup::Clients => live.gathered.clients = crate::observe::clients::look_up(observation).await,
             Lookup::KubeadmConfig => kubeadm::look_up(&mut observation.inventory, hosts).await,
             Lookup::StoredLearners => learners::look_up(members, hosts).await,
             Lookup::V2Entries => {}

@@ -9,6 +9,7 @@ use crate::plan::changes::maintenance::{self, Job};
 use crate::plan::commands::apply::{self, ApplyRequest, Past};
 use crate::plan::commands::correct_voters;
 use crate::plan::model::{Action, Note, Plan};
+use crate::plan::preconditions::checks::shared_binary;
 use crate::plan::preconditions::data_swap;
 use crate::plan::preconditions::identity::{self, Intent};
 use crate::plan::preconditions::needs::{Gathered, refused_anyway};
@@ -90,7 +91,10 @@ impl Session {
         first_member::attach(&mut plan, self.unfinished_pass());
         self.warn_if_partly_destroyed(&mut plan, &live);
         self.warn_of_undone_runs(&mut plan, &live.observation.inventory);
-        self.warn_of_pending_work(&mut plan);
+        self.add_pending_work(&mut plan, &live);
+        if let Some(registry) = &self.registry {
+            shared_binary::accept_if_declared(&mut plan, &live.observation.inventory, &registry.clusters);
+        }
         if !plan.kind().changes_members() {
             self.drop_absent(&mut live);
         }
@@ -116,7 +120,7 @@ impl Session {
         let plan = self.decide(&mut live, events, |input, gathered| maintenance::decide(input, job, gathered)).await;
         let mut plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
         first_member::attach(&mut plan, self.unfinished_pass());
-        self.warn_of_pending_work(&mut plan);
+        self.add_pending_work(&mut plan, &live);
         Ok(Planned { plan: self.with_adjusted_estimates(plan), live })
     }
 

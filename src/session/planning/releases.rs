@@ -58,11 +58,31 @@ pub async fn get(
             && release.checked == Verification::Image
             && let Some(gap) = sandbox_gap(session, &release.version).await
         {
-            provenance.exposed.insert(release.version.clone(), gap);
+            let upstream = if gap.exposes_files() { upstream_archive(session, &release).await? } else { None };
+            match upstream {
+                Some(archive) => live.archives.push(archive),
+                None => provenance.exposed.extend([(release.version.clone(), gap)]),
+            }
         }
         found.push(release);
     }
     Ok((found, missing))
+}
+
+/// Returns upstream's build of an image's release, for a controller that cannot confine the image's own programs. It is only
+/// tried then, so that other controllers need no download.
+pub(in crate::session) async fn upstream_archive(
+    session: &Session,
+    of_image: &Release,
+) -> Result<Option<Release>, SessionError> {
+    let cluster = &session.cluster;
+    let names_archive = cluster.releases.iter().any(|source| matches!(source, ReleaseSource::Url(_)));
+    if names_archive || cluster.allows_no_sandbox {
+        return Ok(None);
+    }
+    let cache = session.state.make_cache_dir()?;
+    let found = find(&[ReleaseSource::Upstream], &of_image.version, &of_image.platform, &cache, &|_| ()).await;
+    Ok(found.inspect_err(|error| tracing::debug!(%error, "upstream has no archive")).ok().map(|found| found.release))
 }
 
 async fn sandbox_gap(session: &Session, version: &Version) -> Option<SandboxGap> {
@@ -118,7 +138,7 @@ pub(in crate::session) async fn obtain(
             if live.observation.inventory.access() == MemberAccess::EtcdApi && sources.iter().all(is_image) {
                 sources = vec![ReleaseSource::Upstream];
             }
-            match find(&sources, &version, &platform, &cache, |_| None, &progress).await {
+            match find(&sources, &version, &platform, &cache, &progress).await {
                 Ok(found) => Ok(Obtained { for_hosts: found, archive: None }),
                 Err(error) => Err(missing(&error.to_string(), !matches!(error, ArtifactError::NoSource { .. }))),
             }

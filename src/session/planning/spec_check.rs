@@ -6,6 +6,7 @@ use super::plan::Planned;
 use crate::plan::base::basis;
 use crate::plan::commands::comparison;
 use crate::plan::model::Plan;
+use crate::plan::preconditions::checks::shared_binary;
 use crate::session::base::context::{Events, Session, SpecCheck};
 use crate::session::base::error::SessionError;
 
@@ -20,8 +21,33 @@ impl Session {
     pub(crate) async fn prepare_saved(&self, saved: &Plan, events: Events<'_>) -> Result<Planned, SessionError> {
         match &self.spec_check {
             Some(check) => Box::pin(self.plan_again(saved, check, events)).await,
-            None => Ok(Planned { plan: saved.clone(), live: Box::pin(self.reopen(saved, events)).await? }),
+            None => {
+                let mut planned = match Box::pin(self.reopen(saved, events)).await {
+                    Err(SessionError::Stale(differences)) if shared_binary::is_shared(saved) => {
+                        Box::pin(self.plan_with_new_binary(saved, events))
+                            .await?
+                            .ok_or(SessionError::Stale(differences))?
+                    }
+                    live => Planned { plan: saved.clone(), live: live? },
+                };
+                // The change may have been rehearsed since the plan was saved.
+                self.attach_rehearsal(&mut planned.plan)?;
+                Ok(planned)
+            }
         }
+    }
+
+    /// Plans the same change again if nothing has happened but that another cluster's run has installed the binary that they share.
+    async fn plan_with_new_binary(&self, saved: &Plan, events: Events<'_>) -> Result<Option<Planned>, SessionError> {
+        self.check_declares(saved)?;
+        let releases = saved.later.iter().map(|later| later.to.clone()).collect();
+        let Planned { mut plan, live } = Box::pin(self.plan_rest(&[], releases, events)).await?;
+        if !shared_binary::is_only_difference(saved, &plan) {
+            live.close().await;
+            return Ok(None);
+        }
+        plan.accept(&saved.accepted);
+        Ok(Some(Planned { plan, live }))
     }
 
     async fn plan_again(&self, saved: &Plan, check: &SpecCheck, events: Events<'_>) -> Result<Planned, SessionError> {

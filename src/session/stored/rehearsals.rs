@@ -128,7 +128,10 @@ impl Session {
     /// Puts the verdict of the latest rehearsal of its change into a plan, and returns that rehearsal.
     pub(crate) fn attach_rehearsal(&self, plan: &mut Plan) -> Result<Option<Rehearsal>, SessionError> {
         let found = latest(&self.state, plan)?;
-        plan.rehearsal = found.as_ref().map(|rehearsal| Box::new(rehearsal.verdict()));
+        // Another machine may have made the plan, and have the only record of its rehearsal.
+        if let Some(rehearsal) = &found {
+            plan.set_rehearsal(rehearsal.verdict());
+        }
         Ok(found)
     }
 

@@ -46,7 +46,7 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Option<Certificates> {
     let ca = declared_ca(&section, "ca", cx);
     let peer = section.block("peer", cx).map(|block| {
         let section = Section::from_block(file, block, "peer block", cx).checked_against(&PEER, cx);
-        declared_ca(&section, "peer-ca", cx)
+        declared_ca(&section, "ca-peer", cx)
     });
     let mut age = |name| section.parsed::<Age>(name, SpecRule::Value, "Invalid duration", cx).map(|age| age.value);
     let validity = age("validity").unwrap_or(VALIDITY);

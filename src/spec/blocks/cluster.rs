@@ -1,11 +1,12 @@
 //! The `cluster` block: its attributes, and the checks that span its nested blocks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::model::{Cluster, Connection, DriftPolicy, Member, Placement, PreReleases, ToolSettings};
 use super::super::schemes::{self, Misfit};
 use super::super::section::{sentence, wrong_type};
 use super::connection::{self, ConnectionConfig};
+use super::lists::strings;
 use super::shared::UsedEndpoint;
 use super::{
     auth, certificates, client, drift, hook, maintenance, member, placement, policies, release, runtime, settings,
@@ -13,6 +14,7 @@ use super::{
 use crate::spec::capabilities::{MemberAccess, MembersPerHost};
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
+use crate::spec::model::StandingDecision;
 use crate::spec::rule::SpecRule;
 use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::source::Site;
@@ -20,7 +22,7 @@ use crate::spec::text;
 use crate::units::{ClusterName, MemberName, Minor, Version, VersionError};
 
 pub const SCHEMA: Schema = Schema {
-    attributes: &["version", "identity", "via", "settings", "name", "for_each", "labels", "wave"],
+    attributes: &["version", "identity", "via", "settings", "name", "for_each", "labels", "wave", "accept"],
     blocks: &[
         "connection",
         "runtime",
@@ -113,6 +115,8 @@ fn read_body(
     }
     let auth = section.block("auth", cx).map(|block| auth::read(file, block, cx));
     let updates_kubeadm = runtime::updates_kubeadm(section, &runtime, cx);
+    let mut accepted = accepted(section, cx);
+    accepted.extend((updates_kubeadm == Some(false)).then_some(StandingDecision::UndoneByKubeadm));
     let hooks = hook::read_all(section, &runtime, cx);
     let maintenance = maintenance::read(section, &runtime, cx);
     let (backup, backup_signers) =
@@ -136,17 +140,38 @@ fn read_body(
         runtime,
         releases,
         tools,
-        requires_sandbox,
+        requires_sandbox: requires_sandbox == Some(true),
+        allows_no_sandbox: requires_sandbox == Some(false),
+        accepted,
         client,
         settings,
         rollout,
         certificates: certificates.flatten(),
         auth,
         hooks,
-        updates_kubeadm,
+        updates_kubeadm: updates_kubeadm == Some(true),
         maintenance,
         rollback_points: points.unwrap_or_else(policies::default_rollback_points),
     })
+}
+
+fn accepted(section: &Section, cx: &mut Cx) -> BTreeSet<StandingDecision> {
+    let mut accepted = BTreeSet::new();
+    for Placed { value, site } in strings(section, "accept", cx) {
+        match StandingDecision::ALL.iter().find(|decision| decision.name() == value) {
+            Some(decision) => accepted.extend([*decision]),
+            None => {
+                let names: Vec<&str> = StandingDecision::ALL.iter().map(|decision| decision.name()).collect();
+                let detail = format!(
+                    "A spec cannot accept {}. It can accept {}. For any other decision, pass -accept=RULE to the command.",
+                    text::quoted(&value),
+                    names.join(", ")
+                );
+                cx.reports.error(SpecRule::Value, site, "Unsupported value", detail);
+            }
+        }
+    }
+    accepted
 }
 
 /// A backup must not seem to have files that quorate cannot read.

@@ -22,13 +22,14 @@ const TEMPLATE_NAMES: [&str; 3] = ["version", "arch", "os"];
 pub(super) struct Releases {
     pub sources: Vec<ReleaseSource>,
     pub tools: ToolPolicy,
-    pub requires_sandbox: bool,
+    /// `None` if no block sets it.
+    pub requires_sandbox: Option<bool>,
 }
 
 pub(super) fn read_all(cluster: &Section, version: Option<&Version>, runtime: &Runtime, cx: &mut Cx) -> Releases {
     let mut sources = Vec::new();
     let mut tools = None;
-    let mut requires_sandbox = false;
+    let mut requires_sandbox = None;
     for block in cluster.blocks("release") {
         let section = Section::from_block(cluster.file, block, "release block", cx).with_schema(&SCHEMA);
         if !block.labels.is_empty() {
@@ -37,7 +38,8 @@ pub(super) fn read_all(cluster: &Section, version: Option<&Version>, runtime: &R
         }
         sources.extend(read_source(&section, version, runtime, cx));
         tools = read_tools(&section, tools, runtime, cx).or(tools);
-        requires_sandbox |= section.flag("require_sandbox", cx).is_some_and(|flag| flag.value);
+        // If the blocks disagree, the stricter one applies.
+        requires_sandbox = requires_sandbox.max(section.flag("require_sandbox", cx).map(|flag| flag.value));
     }
     if sources.is_empty() {
         sources.push(ReleaseSource::Upstream);

@@ -167,8 +167,8 @@ pub fn lacks_hosts(block: &Block) -> bool {
 }
 
 /// Reads the one attribute of the block that is about the cluster as a whole.
-pub fn updates_kubeadm(cluster: &Section, runtime: &Runtime, cx: &mut Cx) -> bool {
-    let (Some(block), Some(_)) = (cluster.blocks("runtime").pop(), runtime.watched_file()) else { return false };
+pub fn updates_kubeadm(cluster: &Section, runtime: &Runtime, cx: &mut Cx) -> Option<bool> {
+    let (Some(block), Some(_)) = (cluster.blocks("runtime").pop(), runtime.watched_file()) else { return None };
     let section = Section::from_block(cluster.file, block, "runtime block", cx);
-    section.flag("update_kubeadm", cx).is_some_and(|flag| flag.value)
+    section.flag("update_kubeadm", cx).map(|flag| flag.value)
 }

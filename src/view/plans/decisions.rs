@@ -22,7 +22,7 @@ pub(in crate::view) fn entries(plan: &Plan) -> Vec<DecisionEntry<'_>> {
         rule: &note.rule,
         member: note.member.as_ref(),
         text: note.paragraph().to_plain_text(),
-        accepted: plan.accepted.contains(&note.rule),
+        accepted: plan.is_accepted(&note.rule),
     });
     entries.collect()
 }
@@ -36,7 +36,7 @@ pub(super) fn plain_warnings(plan: &Plan) -> Vec<Note> {
 pub(super) fn labeled(plan: &Plan) -> Vec<(&'static str, String)> {
     let decisions: Vec<Note> = plan.decisions().cloned().collect();
     let line = |(text, note): (String, &Note)| {
-        let label = if plan.accepted.contains(&note.rule) { "Accepted:" } else { "Decision:" };
+        let label = if plan.is_accepted(&note.rule) { "Accepted:" } else { "Decision:" };
         (label, format!("{text} ({})", note.rule))
     };
     merged_notes(&decisions).into_iter().map(line).collect()

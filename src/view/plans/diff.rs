@@ -380,7 +380,7 @@ fn write_steps(page: &mut Page, plan: &Plan, rung: &Rung) {
             page.text(STEP_INDENT, Tone::Warn, &no_return_line(rung, no_return, step));
         }
         if matches!(&step.action, Action::Certificates(action) if action.pauses) {
-            page.text(STEP_INDENT, Tone::Warn, "-- the run pauses here (hold_before) --");
+            page.text(STEP_INDENT, Tone::Warn, "-- the run pauses here --");
         }
         let number = format!("{:>2}", step.id.0);
         let Description { summary, role, marker, .. } = describe(plan, &step.action);

@@ -441,7 +441,11 @@ pub(in crate::view) fn checks_total(plan: &Plan) -> String {
         "{} passed, {} deferred to the run, {}",
         number(CheckOutcome::Passed),
         number(CheckOutcome::Later),
-        count(number(CheckOutcome::Warning) + note_sentences(&plan.warnings).len(), "warning", "warnings")
+        count(
+            number(CheckOutcome::Warning) + note_sentences(&super::decisions::plain_warnings(plan)).len(),
+            "warning",
+            "warnings"
+        )
     )
 }
 

@@ -9,7 +9,9 @@ use serde_json::Value;
 use crate::execute::event::{Event, UnexpectedLines};
 use crate::execute::interfaces::availability::{Answers, Measured};
 use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
+use crate::plan::model::accept_options;
 use crate::plan::model::{Action, Kind, MembershipOperation, Operation, Plan, PlanKind, StageSubject, StepId};
+use crate::plan::rules::PlanRule;
 use crate::units::{Bytes, Fix, MemberName, RaftIndex, Revision, Timestamp, Version, fix, listed, mention, quorate};
 use crate::view::again::Again;
 use crate::view::output::Output;
@@ -56,6 +58,9 @@ pub struct RunSummary {
     pub only_starts: bool,
     #[serde(skip)]
     pub(crate) only_ends_turns: bool,
+    /// A pause is that of a rotation which the spec has not asked for, so continuing is a decision.
+    #[serde(skip)]
+    pub(crate) awaits_clients: bool,
     #[serde(skip)]
     subject: Option<StageSubject>,
     #[serde(skip)]
@@ -166,6 +171,8 @@ impl RunSummary {
                 && plan.summary.from.as_ref() == Some(&plan.summary.to)
                 && plan.steps().any(|step| matches!(step.action, Action::StartTogether { .. })),
             only_ends_turns: plan.only_ends_turns(),
+            awaits_clients: plan.kind().changes_certificates()
+                && plan.declared.certificates.as_ref().is_some_and(|block| !block.holds_before_reissue),
             subject: plan.stages.first().copied(),
             restarts_only: plan.restarts_only.iter().cloned().collect(),
             pauses_after: match plan.pauses_after_first_member() {
@@ -422,8 +429,14 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
         Some(Ending::Held { before }) => {
             let is_after_first =
                 summary.steps.iter().any(|step| step.done && summary.pauses_after.contains(&step.step));
-            let attribute = if is_after_first { "hold_after" } else { "hold_before" };
-            (Tone::Warn, format!("Paused after {took}, before {}: the spec sets {attribute}.", named(*before)))
+            let why = if is_after_first {
+                "the spec sets hold_after"
+            } else if summary.awaits_clients {
+                "the members now trust the new CA, and the clients must too"
+            } else {
+                "the spec sets hold_before"
+            };
+            (Tone::Warn, format!("Paused after {took}, before {}: {why}.", named(*before)))
         }
         Some(Ending::Postponed { before, reason }) => {
             (Tone::Warn, format!("Paused after {took}, before {}: {reason}.", named(*before)))
@@ -528,8 +541,13 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
     }
     match &summary.ending {
         Some(Ending::Held { .. }) => {
-            let again = summary.again.invocation();
-            row(page, "continue", fix!("run ", again, ", which continues past this point"));
+            let mut again = summary.again.clone();
+            if summary.awaits_clients {
+                again.words.extend(accept_options(&[PlanRule::CaNewToClients.into()].into()));
+                row(page, "continue", fix!("once every client trusts the new CA, run ", again.invocation()));
+            } else {
+                row(page, "continue", fix!("run ", again.invocation(), ", which continues past this point"));
+            }
             if !summary.kind().repeats_members() {
                 row(page, "roll back", rollback_hint(summary));
             }

@@ -44,10 +44,9 @@ impl RuntimeObserver for StaticPod {
     }
 }
 
-/// Compares the digests of the public keys, so that the private key stays on the host.
 fn ca_key_state(paths: &KubeadmPaths, output: &ProbeOutput) -> CaKeyState {
     let Some(key) = output.file("key", &paths.ca_key).filter(|key| !key.missing) else { return CaKeyState::Absent };
-    match output.file("cert", &paths.ca_cert).and_then(|ca| ca.public_key).zip(key.public_key) {
+    match output.file("cert", &paths.ca_cert).and_then(|ca| ca.public_key()).zip(key.public_key()) {
         Some((of_ca, of_key)) if of_ca == of_key => CaKeyState::Matches,
         Some(_) => CaKeyState::Differs,
         None => CaKeyState::Unknown,

@@ -89,11 +89,8 @@ pub fn removals(all: &[Needs<'_>], observed: &Observed, findings: &mut Findings)
         } else if depends(&observed.client) {
             ("`cert` of the client block", fix!("issue a new one with ", quorate!("cert", "client", "NAME")))
         } else {
-            let text = format!(
-                "clients with a certificate from {} will be rejected. To keep them, list it in `trust`",
-                ca.label()
-            );
-            findings.rule(PlanRule::CaRotation).warn(text);
+            let problem = Problem::observed(format!("clients with a certificate from {} will be rejected", ca.label()));
+            findings.rule(PlanRule::CaWithdrawn).warn(problem.fix("To keep them, list it in `trust`"));
             continue;
         };
         let seen = format!("the CA that signed {user} ({}) is neither in ca_cert nor in trust", ca.label());

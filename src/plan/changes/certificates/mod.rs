@@ -86,7 +86,7 @@ pub(crate) fn expiring_authorities(observed: &Observed) -> Vec<Note> {
     let warning = |(side, authority): (Side, &Authority)| {
         let expiry = authority.certificate.not_after.date();
         let text = format!("ca_cert expires on {expiry}, and its certificates with it: rotate the CA");
-        Note::of(PlanRule::CaUsable, in_block(side, &text))
+        Note::warning(PlanRule::CaUsable, in_block(side, &text))
     };
     expiring.map(warning).collect()
 }
@@ -194,22 +194,16 @@ fn passes(
         renewals.extend(step.map(|step| Step { before: gates.clone(), after: gates.clone(), ..step }));
     }
     if changes_ca {
-        let holds = is_unprepared && observed.policy.holds_before_reissue;
+        let concerns_clients = all.iter().any(|needs| needs.changes_client_ca);
+        let holds = is_unprepared && (concerns_clients || observed.policy.holds_before_reissue);
         if let Some(Step { action: Action::Certificates(first), .. }) = renewals.first_mut() {
             first.pauses = holds;
         }
-        let advice = match (holds, is_unprepared) {
-            (true, _) => ". The run pauses before that; apply again to continue",
-            (false, true) => ". To pause before that, set hold_before = \"reissue\" in the `certificates` block",
-            (false, false) => ", which they do from this run on",
-        };
-        if all.iter().any(|needs| needs.changes_client_ca) {
-            let ca = observed.authorities.client.certificate.label();
-            let text =
-                format!("clients must trust the new CA ({ca}) before the members present its certificates{advice}");
-            findings.rule(PlanRule::CaRotation).warn(text);
+        if concerns_clients {
+            report_new_ca(observed, all, holds, findings);
         }
     }
+
     let loaded = all.iter().filter(|needs| for_trust(needs)).flat_map(|needs| needs.to_check(needs.ca_files()));
     let check_trust = step(observed, CertificateChange::CheckTrust, loaded.collect());
     let check_served = check_served(observed, all.iter().filter(|needs| to_serve(needs)));
@@ -233,6 +227,21 @@ fn passes(
     second.retain(|step| matches!(&step.action, Action::Member(action) if !action.only_starts()));
     second.extend(check_served);
     vec![first, second]
+}
+
+/// Quorate cannot see which CAs the clients trust. A pause gives the user the time to hand out the new one.
+fn report_new_ca(observed: &Observed, all: &[Needs<'_>], holds: bool, findings: &mut Findings) {
+    let ca = observed.authorities.client.certificate.label();
+    let text = format!("clients must trust the new CA ({ca}) before the members present its certificates");
+    if holds {
+        findings.rule(PlanRule::CaRotation).warn(format!("{text}. The run pauses before that"));
+        return;
+    }
+    // A paused run exits with 0, so a pipeline would continue at its next apply. Only a spec that asks for the pause expects that.
+    let has_begun = all.iter().any(|needs| !needs.changes_client_ca);
+    let rule =
+        if observed.policy.holds_before_reissue || has_begun { PlanRule::CaRotation } else { PlanRule::CaNewToClients };
+    findings.rule(rule).warn(format!("{text}, which they do from this run on"));
 }
 
 fn write_trust(observed: &Observed, all: &[Needs<'_>]) -> Option<Step> {

@@ -173,7 +173,7 @@ fn refuse_merge(observed: &Observed, merge: &Merge<'_>, findings: &mut Findings)
         && observed.policy.peer.is_none()
     {
         let ca_cert = format!("  ca_cert = {:?}", file.path);
-        let lines = ["peer {", &ca_cert, "  ca_key  = file(\"peer-ca-key.pem\")", "}"];
+        let lines = ["peer {", &ca_cert, "  ca_key  = file(\"ca-peer-key.pem\")", "}"];
         findings.propose(
             index,
             ". Add this, with the key of the peers' CA:",

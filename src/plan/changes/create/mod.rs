@@ -1,6 +1,7 @@
 //! Plans a new cluster on hosts that have no trace of one. A new, empty cluster never replaces an existing one.
 
 mod existing;
+mod exposure;
 mod member;
 pub(in crate::plan) mod start;
 
@@ -63,8 +64,10 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
         );
     }
     target::known_release(cluster, input.knowledge, &mut findings);
+    target::warn_of_older_patch(&cluster.version, input.knowledge, &mut findings);
+    exposure::check(cluster, &mut findings);
     let pins = pins(input, survey, &mut findings);
-    warn_unverified(&pins, &mut findings);
+    warn_unverified(survey, &pins, &mut findings);
     let size = pins.values().map(|pin| release_size(pin)).max().unwrap_or_default();
     disk_space::check_store(input, survey, size, &mut findings);
     check_new_members(input, survey, &mut findings);

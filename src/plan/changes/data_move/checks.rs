@@ -169,15 +169,17 @@ fn of_space(mover: &Mover<'_>, all: &[Mover<'_>]) -> Option<Obstacle> {
 }
 
 fn warn(mover: &Mover<'_>, findings: &mut Findings) {
-    let mut warn = |text: String| findings.rule(PlanRule::DataDirAsDeclared).member(mover.member.view).warn(text);
     let target = &mover.found.target;
     let mount_point = &target.mount_point;
     let is_other_mount = *mount_point != mover.found.source.mount_point;
     if is_other_mount && matches!(target.kind.as_str(), "tmpfs" | "ramfs") {
-        warn(format!("{mount_point} is in memory, so a reboot loses the member's data"));
+        let text = format!("{mount_point} is in memory, so a reboot loses the member's data");
+        findings.rule(PlanRule::DataNotDurable).member(mover.member.view).warn(text);
     } else if is_other_mount && mover.found.is_mounted_by_hand && target.kind != "zfs" {
-        warn(format!("nothing mounts {mount_point} at boot. List it in /etc/fstab before the host reboots"));
+        let problem = Problem::observed(format!("nothing mounts {mount_point} at boot")).fix("List it in /etc/fstab");
+        findings.rule(PlanRule::DataNotDurable).member(mover.member.view).warn(problem);
     }
+    let mut warn = |text: String| findings.rule(PlanRule::DataDirAsDeclared).member(mover.member.view).warn(text);
     if mover.record.part == DataPart::Wal && mover.found.is_parent_foreign {
         let to = &mover.record.to;
         warn(format!(

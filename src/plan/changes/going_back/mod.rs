@@ -162,8 +162,9 @@ impl Reverted<'_> {
         ];
         let exposures: Vec<&str> =
             exposures.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text).collect();
+        let rule = if exposures.is_empty() { PlanRule::GoesBack } else { PlanRule::TlsGoesBack };
         let result = if exposures.is_empty() { String::new() } else { format!(". Then {}", listed(exposures)) };
-        findings.rule(PlanRule::GoesBack).member(member.view).warn(
+        findings.rule(rule).member(member.view).warn(
             Problem::observed(format!(
                 "these options go back to what they were under {to}: {}{result}",
                 changed.join(", ")

@@ -32,6 +32,8 @@ pub fn edits(
         all.flat_map(|(name, urls)| urls.iter().map(move |url| format!("{name}={url}"))).collect();
     let list = entries.iter().map(String::as_str).collect::<Vec<_>>().join(",");
 
+    let urls_now = changes.list.iter().flat_map(|entry| entry.peer_urls.iter().map(move |url| (&entry.name, url)));
+    let entries_now: BTreeSet<String> = urls_now.map(|(name, url)| format!("{name}={url}")).collect();
     let mut keeps_unit = Vec::new();
     if !input.cluster.runtime.has_fixed_command() {
         keeps_unit.extend(
@@ -51,7 +53,10 @@ pub fn edits(
                      cluster. Set initial-cluster={list} and initial-cluster-state=existing; no restart is needed. \
                      Quorate does not set them, because {why}"
                 );
-                findings.rule(PlanRule::InitialCluster).member(name).warn(text);
+                let only_joins = facts.option("initial-cluster-state").is_some_and(|state| state.value == "existing");
+                let is_new_risk = !only_joins && !is_outdated(&facts, &entries_now);
+                let rule = if is_new_risk { PlanRule::InitialClusterOutdated } else { PlanRule::InitialCluster };
+                findings.rule(rule).member(name).warn(text);
             }
         }
     }

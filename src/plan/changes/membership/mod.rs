@@ -8,7 +8,7 @@
 mod bootstrap;
 pub(in crate::plan) mod changes;
 mod checks;
-mod clients;
+pub(in crate::plan) mod clients;
 mod container;
 mod copy;
 pub(in crate::plan) mod derive;
@@ -118,7 +118,7 @@ pub(in crate::plan) fn plan_changes(
     let running = Input { cluster: &kept_cluster, inventory: &hosts, ..*input };
     let pins = releases::pins(&running, &Survey::from_inventory(&hosts), &mut findings);
     if changes.joining().next().is_some() {
-        releases::warn_unverified(&pins, &mut findings);
+        releases::warn_unverified(&Survey::from_inventory(input.inventory), &pins, &mut findings);
     }
     let joiners = joining::prepare(input, changes, &pins, purpose, &mut findings);
     let db_size = kept.serving().filter_map(|(_, etcd)| etcd.db_size).max();

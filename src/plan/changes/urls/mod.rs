@@ -81,7 +81,7 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Optio
         Some(UrlChange::Clients) => StageSubject::ClientTls,
     };
     let mut plan = gathered.plan(input, &wanted, FOR_BACKUP, |input| pass.plan(input))?.about(subject);
-    plan.warnings.extend(stage.into_iter().flat_map(|change| warnings::of_change(change, locator, &pass.edits)));
+    plan.warnings.extend(stage.into_iter().flat_map(|change| warnings::of_change(change, input, &pass.edits)));
     let after = pass.afterwards();
     clients::note_change(&mut plan, input, clients::configured(input.inventory), clients::configured(&after));
     clients::attach(&mut plan, input, Turnover::between(input.inventory, &after));

@@ -12,6 +12,7 @@ use crate::plan::base::input::Input;
 use crate::plan::model::Note;
 use crate::plan::preconditions::checks::gateway;
 use crate::plan::rules::PlanRule;
+use crate::plan::steps::clients;
 use crate::spec::model::{Cluster, TlsMode};
 use crate::units::{Problem, fix, listed, quorate};
 
@@ -38,9 +39,12 @@ pub(crate) fn notes(input: &Input<'_>) -> Vec<Note> {
     findings.warnings
 }
 
-pub(super) fn of_change(change: UrlChange, locator: Locator<'_>, edits: &[Edit<'_>]) -> Vec<Note> {
-    let mut notes =
-        Vec::from_iter(for_clients(change, locator, edits).map(|text| Note::of(PlanRule::ClientUrls, text)));
+pub(super) fn of_change(change: UrlChange, input: &Input<'_>, edits: &[Edit<'_>]) -> Vec<Note> {
+    let locator = input.locator();
+    let loses_all =
+        change == UrlChange::Addresses && replaces_all_endpoints(locator, edits) && !clients::has_hooks(input);
+    let rule = if loses_all { PlanRule::EndpointsReplaced } else { PlanRule::ClientUrls };
+    let mut notes = Vec::from_iter(for_clients(change, locator, edits).map(|text| Note::warning(rule, text)));
     if change == UrlChange::Addresses {
         notes.extend(old_addresses(locator, edits));
         notes.extend(for_kubeadm(locator.cluster));
@@ -52,6 +56,16 @@ pub(super) fn of_change(change: UrlChange, locator: Locator<'_>, edits: &[Edit<'
         notes.push(gateway::warning());
     }
     notes
+}
+
+/// Where a host has lost its old address, the clients are cut off already, and the move is a repair.
+fn replaces_all_endpoints(locator: Locator<'_>, edits: &[Edit<'_>]) -> bool {
+    let loses_endpoint = |edit: &Edit<'_>| {
+        let Some(facts) = edit.member.facts() else { return false };
+        let keeps_none = clients::advertised(facts).is_disjoint(&clients::advertised(&edit.after));
+        keeps_none && edit.member.etcd().is_some() && locator.on_host(&edit.member) != HostAddresses::OnlyDeclared
+    };
+    edits.len() == locator.cluster.members.len() && edits.iter().all(loses_endpoint)
 }
 
 fn for_clients(change: UrlChange, locator: Locator<'_>, edits: &[Edit<'_>]) -> Option<String> {
@@ -103,7 +117,7 @@ fn old_addresses(locator: Locator<'_>, edits: &[Edit<'_>]) -> Option<Note> {
     if locator.cluster.members.len() <= 1 {
         return None;
     }
-    edits.iter().find(stays).map(|_| Note::of(PlanRule::OldAddress, text))
+    edits.iter().find(stays).map(|_| Note::warning(PlanRule::OldAddress, text))
 }
 
 fn for_kubeadm(cluster: &Cluster) -> Option<Note> {
@@ -111,5 +125,5 @@ fn for_kubeadm(cluster: &Cluster) -> Option<Note> {
                 kubeadm.kubernetes.io/etcd.advertise-client-urls of etcd's manifest; the API server's manifest and certificate; \
                 the kubeconfig files in /etc/kubernetes; the kubelet's --node-ip; and the ConfigMaps kubeadm-config, kube-proxy and \
                 cluster-info";
-    cluster.runtime.serves_kubernetes().then(|| Note::of(PlanRule::KubeadmConfig, text))
+    cluster.runtime.serves_kubernetes().then(|| Note::warning(PlanRule::KubeadmConfig, text))
 }

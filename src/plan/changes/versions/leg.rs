@@ -61,7 +61,7 @@ pub(super) fn plan_leg(input: &Input<'_>, goal: &Version) -> Result<Plan, Vec<Re
         .filter_map(|member| member.facts())
         .any(|facts| facts.binary.version.as_ref() != Some(&path.to))
     {
-        releases::warn_unverified(&pins, &mut findings);
+        releases::warn_unverified(&survey, &pins, &mut findings);
     }
     if changes_binaries {
         backup::check_test_restore_release(input, &survey, &path, &mut findings);

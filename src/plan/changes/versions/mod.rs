@@ -84,7 +84,7 @@ fn obsolete_warning(ObsoleteSetting { option, value, successors }: &ObsoleteSett
         successors => format!("After the upgrade, replace it with {}", successors.join(" and ")),
     };
     let text = format!("{option} = \"{value}\" in `settings` is obsolete in etcd {version} and is ignored. {fix}");
-    Note::of(PlanRule::SettingsObsolete, text)
+    Note::warning(PlanRule::SettingsObsolete, text)
 }
 
 /// Returns the releases to fetch before planning, by version and architecture, including intermediate versions.

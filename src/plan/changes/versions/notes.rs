@@ -5,7 +5,9 @@ use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::exposure;
 use crate::knowledge::{ClientChange, Knowledge, ReleaseStatus};
 use crate::plan::model::{Action, Note, Plan, Step};
+use crate::plan::preconditions::needs::{Gathered, Lookup, Need, PlanResult};
 use crate::plan::rules::PlanRule;
+use crate::units::Problem;
 use crate::units::{Version, listed};
 
 pub(in crate::plan) fn about_release(plan: &Plan, inventory: &Inventory, knowledge: &Knowledge) -> Vec<Note> {
@@ -13,33 +15,61 @@ pub(in crate::plan) fn about_release(plan: &Plan, inventory: &Inventory, knowled
     let mut notes = Vec::new();
     if let ReleaseStatus::NewerPatch { latest } = knowledge.release_status(goal) {
         let text = format!("{goal} is newer than {latest}, the latest patch that this version of quorate knows");
-        notes.push(Note::of(PlanRule::ReleaseKnown, text));
+        notes.push(Note::warning(PlanRule::ReleaseKnown, text));
     }
     let later_steps = plan.later.iter().flat_map(|later| &later.rung.steps);
     let upgrades = |step: &Step| matches!(&step.action, Action::Member(action) if action.from < action.to);
     let fixed = exposure::fixed_by(goal, &Survey::from_inventory(inventory), knowledge);
     if plan.steps().chain(later_steps).any(upgrades) && !fixed.is_empty() {
         let names = listed(fixed.iter().map(|flaw| flaw.name.as_str()));
-        notes.push(Note::of(PlanRule::ReleaseExposure, format!("{goal} fixes {names}")));
+        notes.push(Note::warning(PlanRule::ReleaseExposure, format!("{goal} fixes {names}")));
     }
     let mut general = client_changes(plan, inventory, knowledge);
     general.retain(|change| change.is_general);
     if !general.is_empty() {
         let names = listed(general.iter().map(|change| change.fact.name.as_str()));
-        notes.push(Note::of(PlanRule::ClientsComeThrough, format!("{goal} is stricter with clients: {names}")));
+        notes.push(Note::warning(PlanRule::ClientsComeThrough, format!("{goal} is stricter with clients: {names}")));
     }
     notes
 }
 
-/// Warns of the changes that can lock out the clients of this cluster.
-pub(in crate::plan) fn client_warnings(plan: &Plan, inventory: &Inventory, knowledge: &Knowledge) -> Vec<Note> {
-    let warning = |ClientChange { fact, .. }: &ClientChange| {
+/// Reports the changes that can lock out the clients of this cluster.
+pub(in crate::plan) fn client_warnings(
+    plan: &Plan,
+    inventory: &Inventory,
+    knowledge: &Knowledge,
+    gathered: &Gathered,
+) -> PlanResult<Vec<Note>> {
+    let mut notes = Vec::new();
+    for change in client_changes(plan, inventory, knowledge).into_iter().filter(|change| !change.is_general) {
+        let fact = &change.fact;
         let observed = format!("etcd {} can lock out clients. {}", plan.goal(), fact.what.trim_end_matches('.'));
         let fix = fact.fix.as_deref().map(|fix| fix.trim_end_matches('.'));
-        Note::of_fact(fact, crate::units::Problem::observed(observed).fixes(fix))
-    };
-    let changes = client_changes(plan, inventory, knowledge);
-    changes.into_iter().filter(|change| !change.is_general).map(warning).collect()
+        let note = Note::of_fact(fact, Problem::observed(observed).fixes(fix));
+        notes.push(if change.is_likely { note.under(PlanRule::ClientsLockedOut.into()) } else { note });
+
+        let Some(first_unaffected) = &change.patroni else { continue };
+        gathered.require([Need::Lookup(Lookup::Clients)])?;
+        let outdated = gathered
+            .clients
+            .patroni
+            .iter()
+            .filter(|(_, version)| version.as_ref().is_some_and(|it| it < first_unaffected));
+        let nodes: Vec<&String> = outdated.map(|(key, _)| key).collect();
+        if !nodes.is_empty() {
+            let observed = format!("etcd {} locks out the Patroni that has written {}", plan.goal(), some_of(&nodes));
+            let fix = format!("Update it to {first_unaffected} or later first");
+            notes.push(Note::warning(PlanRule::KnownClientLockedOut, Problem::observed(observed).fix(fix)));
+        }
+    }
+    Ok(notes)
+}
+
+fn some_of(keys: &[&String]) -> String {
+    const MAX_NAMED: usize = 3;
+    let more = keys.len().saturating_sub(MAX_NAMED);
+    let named = keys.iter().take(MAX_NAMED).map(|key| (*key).clone());
+    listed(named.chain((more > 0).then(|| format!("{more} more"))))
 }
 
 /// Returns the changes that a member gets from the plan, unless their condition is known not to be met.

@@ -134,7 +134,7 @@ pub fn plan_with_repairs(
         }
     };
     if plan.warnings.iter().all(|warning| !warning.is(PlanRule::BinaryOfPackage)) {
-        packages::warn_package_owned(reverted.iter().map(|item| &item.member), &mut findings);
+        packages::warn_package_owned(reverted.iter().map(|item| &item.member), None, &mut findings);
         plan.warnings.extend(findings.warnings);
     }
     Ok(Projected { plan: prepend(input, plan, steps, first.wanted.minor()), after })

@@ -314,6 +314,7 @@ impl<'a> Planner<'_, 'a> {
         let membership::Changed { mut plan, after, goes_ahead } = changed;
         if cluster.absent.len() < self.input.cluster.absent.len() {
             plan.declared = self.input.cluster.sealed();
+            plan.warnings.extend(membership::clients::ask_about_all_new(&input));
         }
         if let Some(observed) = self.facts.certificates
             && plan.creates_members()

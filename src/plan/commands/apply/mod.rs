@@ -15,11 +15,14 @@ use crate::diff::certificates::Observed;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::base::draft::Projected;
 use crate::plan::base::input::Input;
+use crate::plan::base::managed_files;
 use crate::plan::changes::membership::{History, Replacements};
 use crate::plan::changes::{certificates, urls, versions};
 use crate::plan::model::{ClientUrlChange, Note, Plan, Refusal, StageSubject, Step};
+use crate::plan::preconditions::checks::gateway;
 use crate::plan::preconditions::checks::{min_members, next_options};
 use crate::plan::preconditions::needs::{Gathered, Lookup, Need, NoPlan, PlanResult};
+use crate::plan::preconditions::provenance;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::{clients, stages};
 use crate::units::{MemberName, Minor};
@@ -78,14 +81,17 @@ pub(in crate::plan) fn plan_and_project(
     warn_of_downtime_once(&mut plan);
     keep_last_of(PlanRule::EtcdctlStays, &mut plan.warnings);
     let present = input.inventory.without_absent(input.cluster);
+    let of_owners = managed_files::warnings(plan.steps_of_all_stages(), &Survey::from_inventory(&present));
+    provenance::add_warnings(&mut plan, of_owners);
     plan.notes = versions::notes::about_release(&plan, &present, input.knowledge);
-    let for_clients = versions::notes::client_warnings(&plan, &present, input.knowledge);
+    let for_clients = versions::notes::client_warnings(&plan, &present, input.knowledge, gathered)?;
     plan.warnings.extend(for_clients);
+    gateway::ask_if_in_use(&mut plan, gathered)?;
     plan.warnings.extend(urls::notes(&Input { inventory: &present, ..*input }));
     plan.warnings.extend(request.certificates.into_iter().flat_map(certificates::expiring_authorities));
     for name in replaced {
         let text = format!("{name} is not replaced again, because the apply that this plan finishes has replaced it");
-        plan.warnings.push(Note { member: Some(name), ..Note::of(PlanRule::ReplacedOnce, text) });
+        plan.warnings.push(Note { member: Some(name), ..Note::warning(PlanRule::ReplacedOnce, text) });
     }
     Ok(Projected { plan, after: remaining })
 }

@@ -61,7 +61,7 @@ impl Past {
                 "the state has this cluster's runs, backups and baseline under the name {old}"
             ))
             .fix(fix!("Move them with ", quorate!("state", "mv", old, name)));
-            plan.warnings.push(Note::of(PlanRule::ClusterRenamed, text));
+            plan.warnings.push(Note::warning(PlanRule::ClusterRenamed, text));
         }
         // `destroy` has ended the cluster on purpose, so only an `identity` in the spec can prevent its creation.
         if plan.kind().creates_cluster() && (self.destroyed.is_none() || input.cluster.identity.is_some()) {
@@ -79,7 +79,7 @@ impl Past {
                 )),
                 None => Problem::observed(format!("{observed}. There is no final backup")),
             };
-            plan.warnings.insert(0, Note::of(PlanRule::CreatedAgain, text));
+            plan.warnings.insert(0, Note::warning(PlanRule::CreatedAgain, text));
         }
         Ok(plan)
     }

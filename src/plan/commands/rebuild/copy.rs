@@ -70,7 +70,7 @@ pub(crate) fn warn_that_it_stays(own: &IdentityRecord) -> Option<Note> {
     let source = &own.copy_of.as_ref()?.cluster;
     let text =
         format!("the declared members are a copy of {source}, and stay one. This does not rebuild {source} itself");
-    Some(Note::of(PlanRule::ClusterIdentity, text))
+    Some(Note::warning(PlanRule::ClusterIdentity, text))
 }
 
 pub(crate) fn check_runtime(cluster: &Cluster) -> Result<(), Vec<Refusal>> {

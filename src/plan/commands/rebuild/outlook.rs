@@ -38,6 +38,13 @@ pub(crate) fn of(from: &RestoreInput<'_>, recorded: &ClusterSetup, now: Timestam
     }
 }
 
+/// A backup skips its test restore if only a host has the programs for it, and the controller has no sandbox.
+pub(crate) fn untested(id: &str) -> Problem {
+    let rule = &PlanRule::HostPrograms.definition().rule;
+    let observed = format!("backup {id} was only verified by its hash, although the spec asks for a test restore");
+    Problem::new(format!("backup {id} can be restored"), observed).about(rule.name).fix((rule.fix)())
+}
+
 /// Another tool restores such a cluster, so only the files that it needs for that are checked.
 pub(crate) fn of_external(cluster: &Cluster, recorded: &ClusterSetup, needs_server_token: bool) -> RestoreOutlook {
     let mut gaps = missing_files(cluster, recorded);

@@ -44,7 +44,7 @@ fn plan(
     let survey = Survey::from_inventory(input.inventory);
     let bump = restore::check_before_installing(from, &survey, &mut findings);
     let pins = releases::pins(input, &survey, &mut findings);
-    releases::warn_unverified(&pins, &mut findings);
+    releases::warn_unverified(&survey, &pins, &mut findings);
     releases::check_restore_tool(input, pins.values().copied(), &mut findings);
     let size = pins.values().map(|pin| releases::release_size(pin)).max().unwrap_or_default();
     disk_space::check_store(input, &survey, size, &mut findings);

@@ -144,7 +144,7 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     target::known_release(input.cluster, input.knowledge, &mut findings);
     let means = means(from, &mut findings);
     let pins = pins(input, &survey, &mut findings);
-    releases::warn_unverified(&pins, &mut findings);
+    releases::warn_unverified(&survey, &pins, &mut findings);
     hosts_ready(input, &survey, &mut findings);
     crate::plan::preconditions::checks::runtimes::check_start_scripts(&survey, true, &mut findings);
     survey.members.iter().for_each(|member| safe_start::check_force_new_cluster(member, &mut findings));

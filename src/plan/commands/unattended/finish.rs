@@ -38,7 +38,7 @@ pub(crate) fn decide(input: &Input<'_>, turns: &[&OwedTurn], gathered: &Gathered
     Ok(plan)
 }
 
-fn end_turn(input: &Input<'_>, turn: &OwedTurn) -> Step {
+pub(in crate::plan) fn end_turn(input: &Input<'_>, turn: &OwedTurn) -> Step {
     let cluster = input.cluster;
     let hooks = input.hooks();
     let calls = turn.hooks.iter().flat_map(|operation| hooks::calls(&hooks, HookPoint::AfterStart, *operation));

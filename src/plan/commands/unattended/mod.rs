@@ -14,6 +14,7 @@ use std::time::Duration;
 pub(crate) use agenda::{Agenda, Delay, Expiring, Hindrance, agenda};
 pub(crate) use dispute::Dispute;
 pub(crate) use finish::decide as decide_finish;
+pub(in crate::plan) use finish::end_turn;
 pub(crate) use healing::MAX_REPLACEMENTS;
 pub(crate) use owed::{Owed, OwedTurn};
 pub(crate) use repair::decide as decide_replacement;

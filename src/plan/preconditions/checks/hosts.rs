@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::shared_binary;
 use crate::diff::data::{destination, is_movable};
 use crate::diff::{may_edit, options};
 use crate::facts::data_move::DataPart;
@@ -37,7 +38,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings
         // A member that is already upgraded is not touched again.
         if path.left.contains(&member.view.name) {
             binary(member, findings);
-            warn_shared_binary(member, findings);
+            shared_binary::check(member, &path.to, findings);
             warn_misleading_binary_path(cluster, member, findings);
             restart::check(member, findings);
             architecture::check_rung(input, path, member, findings);
@@ -61,7 +62,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings
     let is_replaced = |member: &&SurveyedMember<'_>| {
         member.facts().is_some_and(|facts| facts.binary.version.as_ref() != Some(&path.to))
     };
-    packages::warn_package_owned(survey.members.iter().filter(is_replaced), findings);
+    packages::warn_package_owned(survey.members.iter().filter(is_replaced), Some(&path.to), findings);
     if findings.refusals.len() == before {
         findings.pass(PlanRule::HostsReady, "units or processes found, certificates valid");
     }
@@ -145,34 +146,6 @@ fn warn_etcdctl_not_upgraded(cluster: &Cluster, survey: &Survey<'_>, path: &Tran
             cluster.version
         );
         findings.rule(PlanRule::EtcdctlStays).warn(text);
-    }
-}
-
-/// Warns if another etcd uses the member's binary, because it would run the new version at its next start.
-fn warn_shared_binary(member: &SurveyedMember<'_>, findings: &mut Findings) {
-    let (Some(host), Some(facts)) = (member.host(), member.facts()) else { return };
-    if !facts.has_binary_on_host() {
-        return;
-    }
-    let path = &facts.binary.path;
-    // A process's executable path has all symlinks resolved, including those in its directories.
-    let own = host.processes.iter().find(|process| process.is_declared_member).map(|process| &process.exe);
-    let file = own.or(facts.binary.link_target.as_ref()).unwrap_or(path);
-    let others = host
-        .processes
-        .iter()
-        .filter(|process| !process.is_declared_member && !process.in_container && process.exe == *file);
-    let others: Vec<String> =
-        others.map(|process| format!("pid {} (belongs to {})", process.pid, process.owner())).collect();
-    if !others.is_empty() {
-        let text = format!(
-            "{path} on {} is also used by {}, which is not in this cluster. At its next start that etcd runs \
-             whichever binary is installed: the new version, or the old one after a rollback. Upgrade both clusters \
-             back to back, or give each its own binary",
-            host.hostname,
-            others.join(", ")
-        );
-        findings.rule(PlanRule::BinaryOfOthers).member(member.view).warn(text);
     }
 }
 

@@ -24,4 +24,5 @@ pub(crate) mod requirements;
 pub(crate) mod restart;
 pub(crate) mod runtimes;
 pub(crate) mod safe_start;
+pub(crate) mod shared_binary;
 pub(crate) mod spec_hints;

@@ -7,13 +7,21 @@ use crate::facts::survey::SurveyedMember;
 use crate::plan::base::findings::{Findings, names_with_verb};
 use crate::plan::rules::PlanRule;
 use crate::units::MemberName;
+use crate::units::{Problem, Version};
 
-/// Warns once for each package that owns a binary of `members`, whose binaries are about to be replaced.
-pub fn warn_package_owned<'s, 'a: 's>(members: impl Iterator<Item = &'s SurveyedMember<'a>>, findings: &mut Findings) {
+/// Warns once for each package that owns a binary of `members`, whose binaries are about to be replaced. `to` is the
+/// new version, or `None` for a repair.
+pub fn warn_package_owned<'s, 'a: 's>(
+    members: impl Iterator<Item = &'s SurveyedMember<'a>>,
+    to: Option<&Version>,
+    findings: &mut Findings,
+) {
+    let mut changes_minor = false;
     let mut groups: BTreeMap<(&str, &str, String), Vec<MemberName>> = BTreeMap::new();
     for member in members {
         let Some(binary) = member.facts().map(|facts| &facts.binary) else { continue };
         let Some(package) = binary.package.as_ref().filter(|package| !package.is_protected) else { continue };
+        changes_minor |= binary.version.as_ref().zip(to).is_some_and(|(from, to)| from.minor() != to.minor());
         groups
             .entry((&binary.path, &package.name, protection_hint(package)))
             .or_default()
@@ -22,10 +30,11 @@ pub fn warn_package_owned<'s, 'a: 's>(members: impl Iterator<Item = &'s Surveyed
     for ((path, package, protection), names) in groups {
         let text = format!(
             "{} {path}, which belongs to the package {package}. Updating or reinstalling the package restores its \
-             binary, and an older etcd cannot start in an upgraded cluster. To prevent that, {protection}",
+             binary, and an older etcd cannot start in an upgraded cluster",
             names_with_verb(&names, "runs", "run"),
         );
-        findings.rule(PlanRule::BinaryOfPackage).warn(text);
+        let rule = if changes_minor { PlanRule::UndoneByOwner } else { PlanRule::BinaryOfPackage };
+        findings.rule(rule).warn(Problem::observed(text).fix(format!("To prevent that, {protection}")));
     }
 }
 

@@ -12,6 +12,7 @@ use crate::plan::base::transition::Transition;
 use crate::plan::model::Note;
 use crate::plan::preconditions::checks::spec_hints;
 use crate::plan::preconditions::preparation::{first_write, raft_snapshots, settings, v2_content};
+use crate::plan::rules::PlanRule;
 use crate::spec::model::{Cluster, SettingsPolicy, Users};
 use crate::units::Problem;
 
@@ -320,7 +321,12 @@ fn check_hazard(
         HazardKind::NewRaftEntry { option } => {
             for member in &survey.members {
                 if member.facts().and_then(|facts| facts.option(option)).is_some_and(|set| set.value != "false") {
-                    findings.rule(fact).member(member.view).source(source.as_deref()).warn(fact.what.clone());
+                    let problem = Problem::new(&fact.what, format!("{option} is set on {}", member.view.name));
+                    findings
+                        .rule(fact)
+                        .member(member.view)
+                        .source(source.as_deref())
+                        .refuse(problem.fixes(fact.fix.clone()));
                 }
             }
         }
@@ -352,5 +358,11 @@ fn warn_silent_change(change: &Change, survey: &Survey<'_>) -> Option<Note> {
         return None;
     }
     let affected_names = if names.len() == survey.members.len() { "all members".to_owned() } else { names.join(", ") };
-    Some(Note::of_fact(&change.fact, format!("{} ({affected_names})", change.fact.what)))
+    let note = Note::of_fact(&change.fact, format!("{} ({affected_names})", change.fact.what));
+    let locks_out = match change.locks_out {
+        // Where authentication is on, quorate needs a login and so knows of it.
+        Some(When::AuthEnabled) => is_authentication_on(survey),
+        condition => condition.is_some_and(|when| applies(when, survey)),
+    };
+    Some(if locks_out { note.under(PlanRule::ClientsLockedOut.into()) } else { note })
 }

@@ -1,11 +1,13 @@
 //! Checks that a member would restart with its current data and configuration, whichever binary it gets.
 
+use crate::facts::inventory::BOOTSTRAP_OPTIONS;
 use crate::facts::inventory::{DeniedFile, MemberFacts, OptionFact, Permission};
 use crate::facts::settings::SettingsKind;
 use crate::facts::surroundings::RunnerState;
 use crate::facts::survey::SurveyedMember;
 use crate::health::volume::missing_volume;
 use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
 use crate::plan::rules::PlanRule;
 use crate::units::Problem;
 
@@ -14,6 +16,12 @@ pub fn check(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let Some(facts) = member.facts() else { return };
     check_volume(member, findings);
     check_inheritance(member, findings);
+    for untried in member.host().into_iter().flat_map(|host| &host.vitals.untried) {
+        findings
+            .rule(PlanRule::StartUnproved)
+            .member(member.view)
+            .warn(format!("its next start is not proved: {untried}"));
+    }
     for file in &facts.restart.denied {
         refuse_denied(member, file, findings);
     }
@@ -27,7 +35,8 @@ pub fn check(member: &SurveyedMember<'_>, findings: &mut Findings) {
 pub(crate) fn doubt_about_next_start(member: &SurveyedMember<'_>) -> Option<String> {
     let mut findings = Findings::default();
     check(member, &mut findings);
-    findings.warnings.into_iter().next().map(|warning| warning.observed)
+    // That is a decision of its own, which the spec may accept.
+    findings.warnings.into_iter().find(|warning| !warning.is(PlanRule::StartUnproved)).map(|warning| warning.observed)
 }
 
 pub(in crate::plan) fn check_volume(member: &SurveyedMember<'_>, findings: &mut Findings) {
@@ -75,6 +84,9 @@ fn check_inheritance(member: &SurveyedMember<'_>, findings: &mut Findings) {
             )
             .fix("add the addresses of all members to NO_PROXY there, or remove the proxy"),
         ),
+        None if surroundings.inherited.iter().any(|change| is_option(change)) => {
+            findings.rule(PlanRule::UnreviewedEdit).member(member.view).warn(observed);
+        }
         None => findings.rule(PlanRule::NextStart).member(member.view).warn(observed),
     }
 }
@@ -139,8 +151,7 @@ fn warn_pending_changes(member: &SurveyedMember<'_>, facts: &MemberFacts, findin
              with its current options. Check that its configuration has not changed since it started"
         )
     });
-    let is_unknown_edit = facts.restart.config_is_newer && !has_own_last_edit(member, facts);
-    let in_file = if is_unknown_edit {
+    let in_file = if has_unknown_edit(member, facts) {
         facts.config_file.as_ref().map(|file| {
         format!(
             "{file} was modified after {name} read it. The restart applies the new content, and quorate cannot tell \
@@ -153,9 +164,42 @@ fn warn_pending_changes(member: &SurveyedMember<'_>, facts: &MemberFacts, findin
     let in_options = facts.changes_at_next_start().map(|(added, dropped)| {
         format!("its configuration changed after it started: the restart adds {added} and drops {dropped}")
     });
-    for text in [via_wrapper, in_file, in_options].into_iter().flatten() {
+    // A wrapper always hides its options, so asking about it would be no help.
+    if let Some(text) = via_wrapper {
         findings.rule(PlanRule::NextStart).member(name).warn(text);
     }
+    for text in [in_file, in_options].into_iter().flatten() {
+        findings.rule(PlanRule::UnreviewedEdit).member(name).warn(text);
+    }
+}
+
+/// Whether a pending edit is known, and only sets options to what the spec declares, or adds some that the declared version lacks.
+/// The plan removes or refuses those.
+pub(in crate::plan) fn is_edit_harmless(input: &Input<'_>, member: &SurveyedMember<'_>) -> bool {
+    let (Some(host), Some(facts)) = (member.host(), member.facts()) else { return false };
+    if has_unknown_edit(member, facts) || host.vitals.surroundings.inherited.iter().any(|change| is_option(change)) {
+        return false;
+    }
+    let Some(next) = &facts.next_start else { return true };
+    let value_in = |options: &[OptionFact], name: &str| {
+        options.iter().find(|option| option.effective && option.name == name).map(|option| option.value.clone())
+    };
+    let mut names = facts.options.iter().chain(&next.options).map(|option| option.name.as_str());
+    names.all(|name| {
+        let now = value_in(&facts.options, name);
+        let then = value_in(&next.options, name);
+        let is_declared = then.is_some() && then.as_ref() == input.cluster.settings.get(name);
+        let is_foreign = now.is_none() && !input.knowledge.has_flag(name, &input.cluster.version);
+        now == then || is_declared || is_foreign || BOOTSTRAP_OPTIONS.contains(&name)
+    })
+}
+
+fn is_option(inherited: &str) -> bool {
+    inherited.starts_with("ETCD_")
+}
+
+fn has_unknown_edit(member: &SurveyedMember<'_>, facts: &MemberFacts) -> bool {
+    facts.restart.config_is_newer && !has_own_last_edit(member, facts)
 }
 
 /// Whether the config file is as a run has left it, which edits `initial-cluster` without a restart.

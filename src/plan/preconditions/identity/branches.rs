@@ -153,7 +153,7 @@ pub(crate) fn warn_of_choice_by_backup(found: &Identification) -> Option<Note> {
         describe_branch_history(found.record.as_ref()?),
         listed(others.iter())
     );
-    Some(Note::of(PlanRule::ClusterIdentity, text))
+    Some(Note::warning(PlanRule::ClusterIdentity, text))
 }
 
 /// Names the members on record that the plan neither stops nor restores.
@@ -172,5 +172,5 @@ pub(crate) fn warn_of_old_members(cluster: &Cluster, inventory: &Inventory) -> O
          clusters may take writes. If this is a drill, restore with -as-copy instead",
         listed(each.iter())
     );
-    Some(Note::of(PlanRule::OldMembersStopped, text))
+    Some(Note::warning(PlanRule::OldMembersStopped, text))
 }

@@ -12,6 +12,7 @@ use crate::health::member_list::newest;
 use crate::plan::model::{Note, Plan, StageSubject};
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
+use crate::units::Problem;
 use crate::units::{Sha256, Version, listed};
 
 type Values = BTreeMap<Topic, String>;
@@ -99,6 +100,7 @@ pub(crate) fn undone_runs(
         if let Some(run) = &declaration.changed_by
             && is_planned
             && goes_back(declaration, wanted.get(&declaration.topic))
+            && !is_first_record(declaration, run, on_hosts(inventory))
             && !is_of_this_checkout(run)
         {
             undone.entry(run).or_default().push(describe(declaration));
@@ -106,16 +108,23 @@ pub(crate) fn undone_runs(
     }
     let warning = |(run, changes): (&RunNote, Vec<String>)| {
         let text = format!(
-            "this plan undoes run {} of another checkout ({} on {}, {}), which {}. If this spec is outdated, update it first",
+            "this plan undoes run {} of another checkout ({} on {}, {}), which {}",
             run.run,
             run.who,
             run.controller,
             run.at.whole_second(),
             listed(changes.iter())
         );
-        Note::of(PlanRule::SpecCurrent, text)
+        Note::warning(PlanRule::SpecCurrent, Problem::observed(text).fix("If this spec is outdated, update it first"))
     };
     undone.into_iter().map(warning).collect()
+}
+
+/// A run that has created the cluster, or has found it down, records every member as added. No spec can have missed that.
+fn is_first_record(declaration: &Declaration, run: &RunNote, all: &[Declaration]) -> bool {
+    let is_member = |one: &Declaration| matches!(one.topic, Topic::Member(_));
+    let is_older = |one: &Declaration| one.changed_by.as_ref().is_none_or(|other| other.at < run.at);
+    is_member(declaration) && declaration.before.is_none() && !all.iter().any(|one| is_member(one) && is_older(one))
 }
 
 fn goes_back(declaration: &Declaration, wanted: Option<&String>) -> bool {

@@ -95,7 +95,7 @@ pub(crate) fn check_creation(input: &Input<'_>, is_new_cluster: bool) -> Result<
     };
     if is_new_cluster && input.cluster.identity.is_none() {
         let text = format!("{observed}. This plan creates another cluster, which is empty");
-        return Ok(Some(Note::of(PlanRule::ClusterIsNew, text)));
+        return Ok(Some(Note::warning(PlanRule::ClusterIsNew, text)));
     }
     let mut findings = Findings::default();
     let expected = "a new, empty cluster must not replace one that has served clients";

@@ -29,6 +29,9 @@ pub fn find(
     if findings.refusals.len() > before {
         return None;
     }
+    if survey.serving().any(|(_, etcd)| etcd.server_version != *to) {
+        warn_of_older_patch(to, knowledge, findings);
+    }
     let Some(cluster_version) = survey.agreed(|etcd| etcd.cluster_version.clone()) else {
         // Members of different clusters already have a refusal.
         if survey.cluster_id().is_some() {
@@ -125,6 +128,20 @@ pub fn minor_of_new_cluster(survey: &Survey<'_>) -> Option<Minor> {
     running
 }
 
+/// For a plan that brings the declared version to the cluster.
+pub fn warn_of_older_patch(version: &Version, knowledge: &Knowledge, findings: &mut Findings) {
+    let ReleaseStatus::Older { latest, mentions } = knowledge.release_status(version) else { return };
+    let mut text = format!("{version} is not the latest patch of its minor version; {latest} is");
+    for defect in mentions {
+        text.push_str(&format!(". {}", defect.fact.what.trim_end_matches('.')));
+    }
+    let has_fix = |flaw: &Flaw| flaw.versions.contains(version) && !flaw.versions.contains(latest);
+    if knowledge.flaws().iter().any(has_fix) {
+        text.push_str(&format!(". {latest} also has fixes for security or data loss: quorate explain {version}"));
+    }
+    findings.rule(PlanRule::ReleaseKnown).warn(text);
+}
+
 /// Checks that the declared version may be installed.
 pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Findings) {
     let version = &cluster.version;
@@ -139,20 +156,7 @@ pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Fi
         ReleaseStatus::Latest => {
             findings.pass(PlanRule::ReleaseKnown, format!("{version} is the latest known patch of its minor version"))
         }
-        ReleaseStatus::Older { latest, mentions } => {
-            let mut text = format!("{version} is not the latest patch of its minor version; {latest} is");
-            for defect in mentions {
-                text.push_str(&format!(". {}", defect.fact.what.trim_end_matches('.')));
-            }
-            let has_fix = |flaw: &Flaw| flaw.versions.contains(version) && !flaw.versions.contains(latest);
-            if knowledge.flaws().iter().any(has_fix) {
-                text.push_str(&format!(
-                    ". {latest} also has fixes for security or data loss: quorate explain {version}"
-                ));
-            }
-            findings.rule(PlanRule::ReleaseKnown).warn(text);
-        }
-        ReleaseStatus::NewerPatch { .. } => {
+        ReleaseStatus::Older { .. } | ReleaseStatus::NewerPatch { .. } => {
             findings.pass(PlanRule::ReleaseKnown, format!("{version} is a patch of a known minor version"))
         }
         ReleaseStatus::KnownBad { defects } => {

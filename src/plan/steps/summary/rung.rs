@@ -31,7 +31,7 @@ pub fn build(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, steps: V
             "hold_before has no effect here: a change within {from} has no point of no return, so the run does not \
              pause"
         );
-        advisories.push(Note::of(PlanRule::NothingToHoldBefore, text));
+        advisories.push(Note::warning(PlanRule::NothingToHoldBefore, text));
     }
     let no_return = if path.left.is_empty() {
         None

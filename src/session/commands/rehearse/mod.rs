@@ -24,6 +24,7 @@ pub(crate) use worker::Message;
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
 use crate::plan::model::{PhaseKind, Plan};
+use crate::plan::rules::PlanRule;
 use crate::session::base::context::{Modules, Session};
 use crate::session::base::error::SessionError;
 use crate::session::base::rules::CommandRule;
@@ -289,7 +290,10 @@ impl Session {
 
     /// Opens a session for a cluster that has no spec files, with a local state of its own.
     fn private(cluster: Cluster, state_dir: &Path, modules_dir: Option<&Path>) -> Result<Self, SessionError> {
-        Ok(Self::new(cluster, std::sync::Arc::new(Modules::load(modules_dir)?), State::at(state_dir)))
+        let session = Self::new(cluster, std::sync::Arc::new(Modules::load(modules_dir)?), State::at(state_dir));
+        // It changes only a clone, which is there to find out whether a risk is real.
+        session.accept_decisions(PlanRule::ALL.iter().copied().filter(|rule| rule.is_decision()));
+        Ok(session)
     }
 }
 

@@ -14,6 +14,7 @@ use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::observation::observe::Live;
 use crate::session::planning::releases::obtain;
+use crate::session::planning::releases::upstream_archive;
 use crate::state::{make_private_dir, write_private};
 use crate::units::{Verification, Version, shell_word, shell_words};
 
@@ -39,7 +40,14 @@ impl Session {
         if !missing.is_empty() {
             return Err(SessionError::NoTools { missing: missing.into_iter().map(|release| release.reason).collect() });
         }
-        let releases: Vec<Release> = obtained.iter().map(|release| release.for_controller().clone()).collect();
+        let mut releases: Vec<Release> = obtained.iter().map(|release| release.for_controller().clone()).collect();
+        for release in releases.iter_mut().filter(|release| release.checked == Verification::Image) {
+            if !matches!(Sandbox::best().await, Sandbox::Namespaces { .. })
+                && let Some(archive) = upstream_archive(self, release).await?
+            {
+                *release = archive;
+            }
+        }
         let from_host = releases.iter().filter(|release| release.checked == Verification::Image);
         let from_host: Vec<&Version> = from_host.map(|release| &release.version).collect();
         let is_confined = !from_host.is_empty() && matches!(Sandbox::best().await, Sandbox::Namespaces { .. });

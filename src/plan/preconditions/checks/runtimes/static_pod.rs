@@ -37,7 +37,8 @@ impl RuntimePlanner for StaticPod {
             return;
         }
         let data = &after.data_dir;
-        let violation = findings.rule(PlanRule::KubeadmConfig).member(member.view);
+        let rule = if cluster.updates_kubeadm { PlanRule::KubeadmConfig } else { PlanRule::UndoneByKubeadm };
+        let violation = findings.rule(rule).member(member.view);
         let has_other_dir = |other: &Member| other.data_dir.as_ref() != cluster.members[0].data_dir.as_ref();
         match (data.outer_wal_dir(), cluster.updates_kubeadm) {
             (Some(wal), true) => {
@@ -127,7 +128,10 @@ fn check_probes(input: &Input<'_>, member: &SurveyedMember<'_>, facts: &MemberFa
 /// Warns once for all members.
 fn warn_of_kubeadm(cluster: &Cluster, pod: &PodFacts, facts: &MemberFacts, findings: &mut Findings) {
     let Some(own) = facts.container.as_ref().map(|container| container.image.as_str()) else { return };
-    if findings.warnings.iter().any(|warning| warning.is(PlanRule::KubeadmConfig)) {
+    let changes_minor = facts.binary.version.as_ref().is_some_and(|version| version.minor() != cluster.version.minor());
+    let rule =
+        if changes_minor && !cluster.updates_kubeadm { PlanRule::UndoneByKubeadm } else { PlanRule::KubeadmConfig };
+    if findings.warnings.iter().any(|warning| warning.is(rule)) {
         return;
     }
     if let Some((kubeadm, conflict)) =
@@ -138,7 +142,7 @@ fn warn_of_kubeadm(cluster: &Cluster, pod: &PodFacts, facts: &MemberFacts, findi
              Run `kubeadm upgrade` with --etcd-upgrade=false, and do not add a control-plane node with this kubeadm",
             facts.binary.path, cluster.version
         );
-        return findings.rule(PlanRule::KubeadmConfig).warn(text);
+        return findings.rule(rule).warn(text);
     }
     if cluster.updates_kubeadm {
         return;
@@ -159,5 +163,5 @@ fn warn_of_kubeadm(cluster: &Cluster, pod: &PodFacts, facts: &MemberFacts, findi
         facts.binary.path,
         settings.join(", and ")
     );
-    findings.rule(PlanRule::KubeadmConfig).warn(text);
+    findings.rule(rule).warn(text);
 }

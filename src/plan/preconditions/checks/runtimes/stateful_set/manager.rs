@@ -7,6 +7,7 @@ use crate::plan::model::{Action, Plan};
 use crate::plan::preconditions::images::images_for;
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
+use crate::units::Problem;
 use crate::units::{image, listed};
 
 pub(super) fn warn(plan: &Plan, cluster: &Cluster, inventory: &Inventory, set: &SetFacts, findings: &mut Findings) {
@@ -15,25 +16,46 @@ pub(super) fn warn(plan: &Plan, cluster: &Cluster, inventory: &Inventory, set: &
     {
         warn_of_leaving(scripts, findings);
     }
+    if plan.kind().is_only_a_client() {
+        return;
+    }
     let pause = match &set.manager {
-        Some(SetManager::Helm) => Some("Helm manages this StatefulSet. Do not upgrade its release during the run"),
-        Some(SetManager::ArgoCd) => {
-            Some("Argo CD manages this StatefulSet. Turn its automated sync off during the run")
+        Some(SetManager::Helm) => {
+            Some((PlanRule::StatefulSetOwner, "Helm", "Do not upgrade its release during the run"))
         }
-        Some(SetManager::Flux) => Some("Flux manages this StatefulSet. Use `flux suspend` during the run"),
+        Some(SetManager::ArgoCd) => {
+            Some((PlanRule::SyncDuringRun, "Argo CD", "Turn its automated sync off during the run"))
+        }
+        Some(SetManager::Flux) => Some((PlanRule::SyncDuringRun, "Flux", "Use `flux suspend` during the run")),
         Some(SetManager::Operator { .. }) | None => None,
     };
+    if let Some((rule, tool, fix)) = pause {
+        // Without a stop, the run leaves the StatefulSet as it is.
+        let rule = if touches_pods(plan) { rule } else { PlanRule::StatefulSetOwner };
+        findings.rule(rule).warn(Problem::observed(format!("{tool} manages this StatefulSet")).fix(fix));
+    }
+
     let at_source = changes_at_source(plan, cluster, inventory, set);
+    if at_source.is_empty() {
+        return;
+    }
     let changes = listed(&at_source);
-    let text = match pause {
-        None if at_source.is_empty() => return,
-        None => format!("applying the StatefulSet's manifest again undoes the run, unless you {changes} there"),
-        Some(pause) if at_source.is_empty() => pause.to_owned(),
-        Some(pause) => {
-            format!("{pause}. The next sync undoes the run, unless you then {changes} in its values or manifest")
-        }
-    };
-    findings.rule(PlanRule::StatefulSetOwner).warn(text);
+    if pause.is_none() {
+        let text = format!("applying the StatefulSet's manifest again undoes the run, unless you {changes} there");
+        return findings.rule(PlanRule::StatefulSetOwner).warn(text);
+    }
+    let goes_up = plan.summary.from.as_ref().is_some_and(|from| from.minor() < plan.goal().minor());
+    let rule = if goes_up { PlanRule::UndoneByOwner } else { PlanRule::StatefulSetOwner };
+    findings
+        .rule(rule)
+        .warn(format!("the next sync undoes the run, unless you then {changes} in its values or manifest"));
+}
+
+fn touches_pods(plan: &Plan) -> bool {
+    let kind = plan.kind();
+    let restarts =
+        plan.steps_of_all_stages().any(|step| matches!(&step.action, Action::Member(turn) if !turn.only_starts()));
+    restarts || kind.may_stop_all() || kind.changes_members()
 }
 
 fn changes_at_source(plan: &Plan, cluster: &Cluster, inventory: &Inventory, set: &SetFacts) -> Vec<String> {
@@ -107,7 +129,9 @@ fn warn_of_leaving(scripts: ChartScripts, findings: &mut Findings) {
                     registry"
             .to_owned();
     if scripts.takes_snapshots {
-        text.push_str(". The chart's snapshots need the scripts, so turn off disasterRecovery and schedule backups");
+        findings
+            .rule(PlanRule::ChartSnapshotsEnd)
+            .warn("the chart's snapshots need Bitnami's scripts, and end with this run");
     }
     if scripts.hides_password {
         text.push_str(

@@ -89,10 +89,11 @@ fn review(
         }
     } else {
         manager::warn(plan, cluster, inventory, set, &mut findings);
-        if declared.uid.is_none() && declared.context.is_none() {
-            findings.rule(PlanRule::ClusterIdentity).warn(
-                "this plan is for the current context, whichever that is. Set `uid` or `context` in the runtime block",
-            );
+        if declared.uid.is_none() && declared.context.is_none() && cluster.identity.is_none() {
+            let problem = Problem::observed("this plan is for the current context, whichever that is");
+            let fix = format!("If that is the right one, add uid = \"{}\" to the runtime block", set.uid);
+            let rule = if plan.kind().only_reads() { PlanRule::ClusterIdentity } else { PlanRule::ContextUnpinned };
+            findings.rule(rule).warn(problem.fix(fix));
         }
     }
     plan.warnings.extend(findings.warnings);

@@ -1,0 +1,49 @@
+//! Fits a finished plan's warnings to what it does. The checks are shared, and do not know which command they serve.
+
+use crate::facts::survey::Survey;
+use crate::plan::base::input::Input;
+use crate::plan::model::{Action, Operation, Plan, PlanKind};
+use crate::plan::preconditions::checks::restart;
+use crate::plan::rules::PlanRule;
+
+pub(super) fn keep_relevant(plan: &mut Plan, input: &Input<'_>) {
+    let actions = || plan.steps_of_all_stages().map(|step| &step.action);
+    let stops_in_turn = actions().any(|action| {
+        matches!(action, Action::Member(turn) if turn.operations.iter().any(|it| matches!(it, Operation::Stop { .. })))
+    });
+    let stops = stops_in_turn || plan.kind().may_stop_all() || plan.kind().changes_members();
+    let changes_binary = actions().any(|action| match action {
+        Action::Member(turn) => !turn.keeps_its_binary(),
+        Action::RepairBinary(_) | Action::ReplaceData(_) => true,
+        _ => false,
+    });
+    plan.warnings.retain(|note| match note.plan_rule() {
+        Some(PlanRule::UnitTakesAlong | PlanRule::StopTimeout) => stops,
+        Some(PlanRule::UnitLeavesBinary | PlanRule::BinaryOfOthers | PlanRule::SharedBinary) => changes_binary,
+        _ => true,
+    });
+
+    // Only `apply` moves the members away from what their owners have. The other commands keep that, or return to it.
+    if !plan.kind().is_phase_of_apply() && plan.later.is_empty() {
+        plan.regrade(PlanRule::UndoneByOwner, PlanRule::BinaryOfPackage);
+        plan.regrade(PlanRule::UndoneByKubeadm, PlanRule::KubeadmConfig);
+        plan.regrade(PlanRule::SharedBinary, PlanRule::BinaryOfOthers);
+    }
+
+    // A repair must not wait for an answer, and `restart` is the command that activates an edit.
+    let is_repair = !stops_in_turn || plan.kind().rolls_back() || plan.corrects_voters;
+    if is_repair {
+        plan.regrade(PlanRule::StartUnproved, PlanRule::NextStart);
+    }
+    if is_repair || (plan.kind() == PlanKind::Restart && plan.later.is_empty()) {
+        plan.regrade(PlanRule::UnreviewedEdit, PlanRule::NextStart);
+    }
+    // A planner may have checked a member as it will be after the plan's own edits, so this goes by what was observed.
+    let survey = Survey::from_inventory(input.inventory);
+    for note in plan.warnings.iter_mut().filter(|note| note.is(PlanRule::UnreviewedEdit)) {
+        let member = note.member.as_ref().and_then(|name| survey.member(name));
+        if member.is_some_and(|member| restart::is_edit_harmless(input, member)) {
+            note.rule = PlanRule::NextStart.into();
+        }
+    }
+}
