@@ -32,6 +32,14 @@ converge() {
   run_expect 0 quorate plan -detailed-exitcode
 }
 
+# rotate: applies up to the pause before the members present a new CA, and then past it. It leaves the decisions of a rotation accepted.
+rotate() {
+  accept ca-new-to-clients ca-withdrawn
+  run_expect 0 quorate apply -auto-approve
+  assert_contains "$OUT" "Paused after"
+  converge
+}
+
 # refused_for RULE TEXT
 refused_for() {
   run_expect 1 quorate apply -auto-approve
@@ -97,10 +105,13 @@ rotate_on_lab_hosts() {
   log "rotation"
   declare_ca new 'trust = [file("old.pem")]'
   run_expect 0 quorate cert client new-app
+  accept ca-new-to-clients ca-withdrawn
+  run_expect 0 quorate apply -auto-approve
+  assert_contains "$OUT" "Paused after"
+  assert_one_at_a_time first
   converge
   assert_served_by new
   stop_writer first
-  assert_one_at_a_time first
 
   log "the old CA is removed"
   write_as second new-app

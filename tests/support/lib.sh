@@ -47,11 +47,27 @@ quorate() {
 command_words() {
   command=("$1")
   case $1 in recover | restart | defrag | plan | apply | show | rollback | restore | status) command+=(-verbose) ;; esac
-  case $1 in recover | rollback | restore) command+=("${ACCEPTED[@]}") ;; esac
+  case $1 in apply | defrag | reboot | recover | restart | restore | rollback) command+=("${ACCEPTED[@]}") ;; esac
 }
-# accept RULE...: from now on, the commands that take data back accept these decisions, and no others.
+# accept RULE...: from now on, the commands that change the cluster accept these decisions, and no others.
 ACCEPTED=()
 accept() { ACCEPTED=("${@/#/-accept=}"); }
+
+# undecided RULE COMMAND...: the command must ask for this decision, and leave the members' processes as they are.
+undecided() {
+  local rule=$1 before
+  shift
+  before=$(etcd_processes)
+  run_expect 1 "$@"
+  assert_contains "$ERR" "-accept=$rule"
+  assert_contains "$ERR" "Nothing was changed."
+  assert_output "$before" "the processes after the refusal of $rule" etcd_processes
+}
+etcd_processes() {
+  local host
+  [[ -n ${LAB_DIR:-} ]] || { running && return; }
+  for host in h1 h2 h3; do on_host "$host" 'pgrep -x etcd' 2>/dev/null || echo none; done
+}
 
 # bad_release DIR DEFINE...: creates a release directory whose etcd 3.2.32 is built from bad_etcd.c, next to a good
 # 3.1.20. BAD_VERSION and BAD_BESIDE override these two versions. BAD_REAL is the path of the real binary, if it runs on

@@ -198,14 +198,14 @@ newest_backup() { quorate backup list -json | jq -r '.backups[-1].id'; }
 declare_pod() { add_to_cluster "member \"$1\" { address = \"$1\" }"; }
 declare_pod_absent() { sed -i "s/member \"$1\" {\(.*\)}/member \"$1\" {\n\1\nstate = \"absent\"\n  }/" "$SPEC/cluster.hcl"; }
 
-# import_statefulset NAME [OPTION...]: sets SPEC.
+# import_statefulset NAME [OPTION...]: sets SPEC, with the line that the import offers for a minor upgrade.
 import_statefulset() {
   SPEC=$WORK/$1
   mkdir "$SPEC"
   kubectl patch role quorate-changes --type=json -p "[{\"op\": \"add\", \"path\": \"/rules/0/resourceNames/-\", \"value\": \"$1\"}]"
   run_expect "${IMPORT_STATUS:-0}" quorate import "-namespace=$NAMESPACE" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" "${@:2}" "statefulset/$1"
   [[ -n ${IMPORT_STATUS:-} ]] || run_expect 0 quorate plan -detailed-exitcode
-  sed -i 's|runtime "statefulset" {|&\n    helper_image = "10.77.0.1:5000/debian:slim"|' "$SPEC/cluster.hcl"
+  sed -i 's|runtime "statefulset" {|&\n    helper_image = "10.77.0.1:5000/debian:slim"|; s/# accept = /accept = /' "$SPEC/cluster.hcl"
   add_to_cluster 'rollout {\n    settings = "rewrite"\n    soak = "0s"\n  }'
 }
 

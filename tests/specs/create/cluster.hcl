@@ -11,6 +11,7 @@ variable "releases" {
 cluster "created" {
   version  = var.release
   settings = { snapshot-count = 5000 }
+  accept   = ["open-to-network"]
 
   connection "ssh" {
     config_file = "ssh_config"

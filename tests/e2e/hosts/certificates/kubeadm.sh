@@ -48,7 +48,7 @@ refused_for ca-rotation "kubeadm's etcd client certificates"
 log "with it, the key is installed before the old CA is removed"
 UPDATE_KUBEADM=1
 declare_ca new
-run_expect 0 quorate plan -out="$WORK/kubeadm.plan"
+run_expect 0 quorate plan -out="$WORK/kubeadm.plan" -accept=ca-withdrawn
 assert_contains "$OUT" "install the CA's private key for kubeadm"
 QUORATE_LOG=trace run_expect 0 quorate apply "$WORK/kubeadm.plan"
 assert_no_key_in "$WORK"/{OUT,ERR,kubeadm.plan} "$SPEC/.quorate/runs"
@@ -72,7 +72,8 @@ log "swapping two trusted CAs also reorders ca.crt"
 declare_ca new 'trust = [file("old.pem")]'
 converge
 declare_ca old 'trust = [file("new.pem")]'
-converge
-assert_contains "$APPLIED" "first, for kubeadm"
+run_expect 0 quorate plan -verbose
+assert_contains "$OUT" "first, for kubeadm"
+rotate
 on_host h1 kubeadm certs renew etcd-server --config /root/kubeadm.yaml
 assert_served_by old

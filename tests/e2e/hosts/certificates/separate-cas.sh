@@ -22,7 +22,7 @@ ca_files_and_process() { on_host "$1" "cat $pki/ca.crt $pki/peer-ca.crt; systemc
 cp "$LAB_DIR/pki/ca.crt" "$SPEC/ca.pem"
 cp "$LAB_DIR/pki/ca.key" "$SPEC/ca-key.pem"
 cp "$WORK/peers/ca.crt" "$SPEC/peer-ca.pem"
-cp "$WORK/peers/ca.key" "$SPEC/peer-ca-key.pem"
+cp "$WORK/peers/ca.key" "$SPEC/ca-peer-key.pem"
 cp "$SPEC"/{ca,both}.pem
 declare_ca ca
 run_expect 0 quorate cert client app

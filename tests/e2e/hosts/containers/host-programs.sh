@@ -31,6 +31,20 @@ backs_up() {
 }
 backs_up
 cmp "$SPEC"/.quorate/cache/releases/*.image/etcdutl "$WORK/etcdutl"
+
+log "by default, a controller without any sandbox does not run them either"
+cc -o "$WORK/no_landlock" "$TESTS/specs/no_landlock.c"
+sed -i 's/require_sandbox = true/tools = "keep"/' "$SPEC/cluster.hcl"
+# The lab's network has no route to upstream's archive.
+unconfined() { "${IN_NET[@]}" "$WORK/no_landlock" setpriv --bounding-set=-sys_admin,-setfcap "$QUORATE" -chdir="$SPEC" "$@"; }
+run_expect 0 unconfined backup
+assert_not_contains "$OUT" "test restore"
+run_expect 2 unconfined drift
+assert_contains "$OUT" "only verified by its hash"
+run_expect 1 unconfined restart -auto-approve
+assert_contains "$ERR" "(host-programs)"
+assert_no_file "$marker"
+sed -i 's/tools = "keep"/require_sandbox = true/' "$SPEC/cluster.hcl"
 rest_only_in_full_suite
 
 log "a rehearsal, whose check has the user's files"

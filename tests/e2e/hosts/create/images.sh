@@ -30,6 +30,10 @@ cluster "new" {
   certificates {
     ca_cert = file("ca.pem")
     ca_key  = file("ca-key.pem")
+    peer {
+      ca_cert = file("ca-peer.pem")
+      ca_key  = file("ca-peer-key.pem")
+    }
   }
   member "h1" { address = "10.77.0.11" }
   member "h2" { address = "10.77.0.12" }

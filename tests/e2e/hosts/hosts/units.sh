@@ -6,6 +6,7 @@
 # runs: first
 . "$(dirname "$0")/../../../prelude.sh"
 use_support faults
+accept undone-by-owner
 
 store=/usr/local/lib/quorate
 is_healthy() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/health" | grep true; }

@@ -3,6 +3,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support lab-members
+accept initial-cluster-outdated
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 4 --tls

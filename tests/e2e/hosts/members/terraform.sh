@@ -14,6 +14,7 @@ mkdir -p "$SPEC" "$root/module" "$WORK/bin"
 cp "$TESTS/specs/machines/main.tf" "$root/"
 cp "$REPO/examples/terraform-module/main.tf" "$root/module/"
 sed -e "/become/a config_file = \"$LAB_DIR/ssh_config\"" -e '/unlisted_members/a soak = "0s"' \
+  -e '/^  certificates {/,/^  }/d' -e 's/# accept = \[/accept = ["open-to-network", /' \
   -e "\$i release { url = \"file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz\" }" \
   "$REPO/examples/terraform-module/cluster.hcl" >"$SPEC/cluster.hcl"
 install /dev/stdin "$WORK/bin/quorate" <<SCRIPT

@@ -3,6 +3,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers moves
+accept data-not-durable
 
 if [[ $# -eq 0 ]]; then
   for kind in $(sample_every 3 static-pods kubespray docker podman compose compose-env bare-docker bare-podman quadlet); do "$0" "$kind"; done

@@ -3,6 +3,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers moves maintenance pages
+accept data-not-durable
 
 refuses() {
   declare_data_dir "$1"

@@ -19,6 +19,9 @@ page_shows_lab_plan how-to/static-pods#upgrade "$UNMARKED_STEPS" "${PLAN_FOOTNOT
 log "an upgrade changes only the image"
 on_host h1 cp "$MANIFEST" /root/before.yaml
 declare_version 3.6.18
+undecided undone-by-kubeadm quorate apply -auto-approve
+assert_contains "$(<"$SPEC/cluster.hcl")" "# update_kubeadm = true"
+sed -i 's/# update_kubeadm = true/update_kubeadm = false/' "$SPEC/cluster.hcl"
 change apply
 assert_contains "$CHANGED" "etcd.local.imageTag to 3.6.18-0"
 assert_contains "$CHANGED" "image sha256:"

@@ -3,7 +3,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers moves maintenance certificates
-accept revisions-go-back
+accept revisions-go-back ca-new-to-clients ca-withdrawn
 
 old=3.5.37 new=3.6.18
 
@@ -35,6 +35,7 @@ run_expect 0 quorate cert init
 cp "$LAB_DIR/pki/ca.crt" "$SPEC/old.pem"
 sed -i '/^  client {/,/^  }/d' "$SPEC/cluster.hcl"
 declare_ca ca 'trust = [file("old.pem")]'
+run_expect 0 quorate apply -auto-approve
 apply_spec
 declare_ca ca
 apply_spec

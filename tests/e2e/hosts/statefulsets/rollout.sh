@@ -88,6 +88,13 @@ pods=$(pod_uids -l app=kv)
 sed -i 's/uid *= "/&other-/' "$WORK/other/cluster.hcl"
 SPEC=$WORK/other run_expect 1 quorate restart -auto-approve
 assert_contains "$ERR" "is not the declared one"
+sed -i -e '/uid *= /d' -e '/context *= /d' "$WORK/other/cluster.hcl"
+SPEC=$WORK/other run_expect 1 quorate restart -auto-approve
+assert_contains "$ERR" "-accept=context-unpinned"
+assert_contains "$ERR" "$(kubectl get statefulset kv -o 'jsonpath={.metadata.uid}')"
+kubectl annotate statefulset kv argocd.argoproj.io/tracking-id=kv
+run_expect 1 quorate restart -auto-approve
+assert_contains "$ERR" "-accept=sync-during-run"
 owner=$(kubectl get service kv -o json | jq -c '{apiVersion, kind, name: "kv", uid: .metadata.uid, controller: true}')
 kubectl patch statefulset kv -p "{\"metadata\": {\"ownerReferences\": [$owner]}}"
 run_expect 1 quorate restart -auto-approve

@@ -47,6 +47,8 @@ for part in other_data not_permitted; do
 done
 log "a file that is newer than its process"
 on_host h1 "touch -d '1 minute' $config"
+undecided unreviewed-edit quorate apply -auto-approve -var release=3.2.32
+accept unreviewed-edit
 apply 3.2.32
 assert_contains "$APPLIED" "$config was modified after"
 run_expect 0 quorate plan -rollback -points -var release=3.2.32 "-out=$WORK/back"

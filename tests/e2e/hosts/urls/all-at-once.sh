@@ -5,6 +5,7 @@
 # runs: first
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
+accept endpoints-replaced
 
 start_lab 4
 lab_etcd 3.5.37 --config file --user etcd

@@ -4,6 +4,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
+accept endpoints-replaced
 
 start_lab 3
 lab_etcd 3.5.37 --config env --user etcd

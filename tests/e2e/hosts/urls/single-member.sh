@@ -3,6 +3,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
+accept endpoints-replaced
 
 start_lab 1 --tls
 lab_etcd 3.5.37 --tls

@@ -40,7 +40,7 @@ declare_ca new-ca
 refused_for ca-rotation "add it to \`trust\`"
 
 log "rotation"
-declare_ca new-ca 'trust = [file("ca.pem")]' 'hold_before = "reissue"'
+declare_ca new-ca 'trust = [file("ca.pem")]'
 run_expect 0 quorate cert client app -out=new-app
 run_expect 0 briefly plan
 page_shows how-to/certificates#rotate-the-ca "quorate plan" "$HOW_TO_APPLY"
@@ -50,18 +50,24 @@ assert_contains "$OUT" "clients must trust the new CA"
 assert_contains "$OUT" "Paused after"
 assert_served_by ca
 assert_clients new-app
+undecided ca-new-to-clients quorate apply -auto-approve
+assert_served_by ca
 before=$(running)
+accept ca-new-to-clients
 converge
 assert_eq "$(running)" "$before" processes
 assert_served_by new-ca
 assert_clients app
 stop_writer first
 assert_no_key_in "$SPEC/.quorate/runs" "$WORK/renew.plan"
+declare_ca new-ca
+undecided ca-withdrawn quorate apply -auto-approve
+assert_clients app
 
 rest_only_in_full_suite
 log "the last pass, interrupted before its first restart"
 write_as second new-app
-declare_ca new-ca
+accept ca-new-to-clients ca-withdrawn
 kill_at outcome certificates apply
 converge
 assert_contains "$APPLIED" "3 members to restart"

@@ -12,8 +12,9 @@ declare_ca ca
 converge
 
 declare_ca new-ca 'trust = [file("ca.pem")]'
-converge
-assert_contains "$APPLIED" "6 members to restart"
+run_expect 0 quorate plan
+assert_contains "$OUT" "6 members to restart"
+rotate
 assert_served_by new-ca
 
 declare_ca new-ca 'trust = [file("ca.pem")]' 'names = ["etcd.example.com"]'

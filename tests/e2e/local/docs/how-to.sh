@@ -156,8 +156,10 @@ SPEC=$REPO/examples/inventory run_shown fleets#from-a-spreadsheet 0 "quorate val
 SPEC=$REPO/examples/inventory run_shown fleets#from-a-spreadsheet 0 "quorate output -raw orders"
 
 use_process_spec certificates 'release = "3.5.37"'
-run_shown certificates#issue 0 "quorate cert init" '/^To use this CA/,$'
+run_shown certificates#issue 0 "quorate cert init" '/^The keys are/,$'
 run_documented certificates 0 "quorate cert init -out=new-ca"
+mkdir "$WORK/new-spec"
+SPEC=$WORK/new-spec run_documented create 0 "quorate cert init"
 declare_ca new-ca
 sed -i 's|"http://|"https://|' "$SPEC"/*.hcl
 run_shown certificates#issue 0 "quorate cert client app"

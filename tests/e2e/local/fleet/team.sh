@@ -47,9 +47,9 @@ assert_contains "$OUT" "$failed"
 run_expect 0 fleet plan -all "${new[@]}" -out="$WORK/fleet.plan"
 assert_row etcd "rehearsal FAILED"
 assert_row staging "to change +1 member"
-run_expect 1 "$TESTS/tools/on-a-terminal" $'no\n' "$QUORATE" -chdir="$SPEC" apply -all "${new[@]}"
+run_expect 1 "$TESTS/tools/on-a-terminal" $'no\n' "$QUORATE" -chdir="$SPEC" apply -all "${new[@]}" -accept=rehearsal-failed
 assert_contains "$OUT" "The rehearsal FAILED for etcd."
-run_expect 1 "$TESTS/tools/on-a-terminal" $'no\n' "$QUORATE" -chdir="$SPEC" apply -cluster=etcd "${new[@]}"
+run_expect 1 "$TESTS/tools/on-a-terminal" $'no\n' "$QUORATE" -chdir="$SPEC" apply -cluster=etcd "${new[@]}" -accept=rehearsal-failed
 assert_contains "$OUT" "The rehearsal FAILED for etcd."
 # As on a machine that has only the file.
 mv "$SPEC/.quorate/rehearsals" "$WORK/"

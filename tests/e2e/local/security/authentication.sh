@@ -7,7 +7,7 @@
 # runs: first
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
-accept revisions-go-back
+accept revisions-go-back clients-locked-out
 
 PASSWORD=pw-6f1d0c93ab274e58
 export QUORATE_VAR_password=$PASSWORD QUORATE_LOG=trace

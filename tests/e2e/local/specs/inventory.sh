@@ -26,8 +26,10 @@ assert_contains "$OUT" '"orders" = [ "http://10.0.1.11:2379",'
 run_expect 0 quorate output -json
 assert_not_contains "$OUT" hunter2
 assert_eq "$(quorate output -raw token)" hunter2
-assert_eq "$("$QUORATE" "-chdir=$REPO/examples/terraform-output" output -raw endpoints)" \
-  http://10.0.0.11:2379,http://10.0.0.12:2379,http://10.0.0.13:2379
+cp -r "$REPO/examples/terraform-output" "$WORK/"
+SPEC=$WORK/terraform-output run_expect 0 quorate cert init
+SPEC=$WORK/terraform-output assert_output https://10.0.0.11:2379,https://10.0.0.12:2379,https://10.0.0.13:2379 "the endpoints" \
+  quorate output -raw endpoints
 
 log "a cluster from a module and a spreadsheet"
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32

@@ -4,7 +4,7 @@
 # step. They are restored with the old binary, both after a failed start and by a rollback.
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
-accept revisions-go-back
+accept revisions-go-back clients-locked-out tls-goes-back
 
 # with_options MEMBER OPTION...: restarts the member with these extra options.
 with_options() {

@@ -3,6 +3,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support urls
+accept endpoints-replaced
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_process_spec both 'release = "3.5.37"' 'members = ["m1"]' 'allow_downtime = true' 'verify = "hash"' 'soak = "0s"' \

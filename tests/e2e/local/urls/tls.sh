@@ -56,6 +56,8 @@ ENDPOINTS=${secure//127.0.0.1/127.0.0.2}
 start_writer moving "$secure,$ENDPOINTS" "${TLS_WRITER[@]}"
 set_variable address '"127.0.0.2"'
 show_plan
+undecided endpoints-replaced quorate apply -auto-approve
+accept endpoints-replaced
 converge
 stop_writer moving
 assert_eq "$(listed peerURLs)" "${peers//127.0.0.1/127.0.0.2}" "the peer URLs"
