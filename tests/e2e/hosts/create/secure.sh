@@ -8,6 +8,7 @@ old=3.5.33 new=3.5.37
 "$TESTS/fixtures/release-dir" "$RELEASES" "$old" "$new"
 start_lab 3
 for host in h1 h2 h3; do
+  # shellcheck disable=SC2016 # the host expands it
   on_host "$host" 'for tool in curl openssl ss setpriv runuser; do rm -f /usr/bin/$tool /usr/sbin/$tool; ! command -v $tool || exit; done'
 done
 SPEC=$WORK/spec
@@ -34,10 +35,10 @@ run_expect 0 quorate cert client app
 ENDPOINTS=https://10.77.0.11:2379,https://10.77.0.12:2379,https://10.77.0.13:2379
 CURL_TLS=(--cacert "$SPEC/ca.pem" --cert "$SPEC/app.pem" --key "$SPEC/app-key.pem")
 lab_etcdctl put /kept yes
-answers() { "${IN_NET[@]}" curl -fsSk -m 5 "$@" >/dev/null 2>&1; }
-answers "${CURL_TLS[@]}" https://10.77.0.11:2379/version || fail "the client port rejects the client"
-! answers https://10.77.0.11:2379/version || fail "the client port needs no certificate"
-! answers "${CURL_TLS[@]}" https://10.77.0.11:2380/version || fail "the peer port accepts a client's certificate"
+request=("${IN_NET[@]}" curl -fsSk -m 5)
+run_expect 0 "${request[@]}" "${CURL_TLS[@]}" https://10.77.0.11:2379/version
+assert_fails "$CURL_REJECTED" "the client port needs no certificate" "${request[@]}" https://10.77.0.11:2379/version
+assert_fails "$CURL_REJECTED" "the peer port accepts a client" "${request[@]}" "${CURL_TLS[@]}" https://10.77.0.11:2380/version
 
 log "the main jobs need no decision"
 run_expect 0 quorate backup
@@ -77,7 +78,7 @@ is_found certificate-readable
 assert_contains "$ERR" "cannot read it"
 
 log "without any way to act as the member's account, that is unknown"
-on_host h1 'mv "$(command -v chroot)" /root/'
+on_host h1 'mv /usr/sbin/chroot /root/'
 run_expect 2 quorate drift
 assert_contains "$OUT" "2 checks are unknown"
 assert_contains "$OUT" "no setpriv, runuser or GNU chroot"
