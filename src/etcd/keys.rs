@@ -85,8 +85,9 @@ impl Client {
 
     /// Returns the first keys that begin with `dir` and a slash.
     pub(crate) async fn keys_below(&self, dir: &str, limit: i64) -> Result<Vec<pb::KeyValue>, EtcdError> {
+        let key = format!("{dir}/").into_bytes();
         // The digit follows the slash in ASCII.
-        let (key, range_end) = (format!("{dir}/").into_bytes(), format!("{dir}0").into_bytes());
+        let range_end = format!("{dir}0").into_bytes();
         let request = pb::RangeRequest { key, range_end, limit, ..Default::default() };
         Ok(self.range("Range (keys of clients)", request, self.deadline()).await?.kvs)
     }
