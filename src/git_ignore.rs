@@ -2,6 +2,7 @@
 
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write as _};
+use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 const FILE: &str = ".gitignore";
@@ -15,7 +16,7 @@ pub(crate) fn is_hidden(dir: &Path) -> bool {
 
 /// Ignores everything in a directory that is Quorate's own, unless it has a `.gitignore` already.
 pub(crate) fn hide_dir(dir: &Path) -> io::Result<()> {
-    match OpenOptions::new().write(true).create_new(true).open(dir.join(FILE)) {
+    match OpenOptions::new().write(true).create_new(true).mode(0o600).open(dir.join(FILE)) {
         Ok(mut file) => file.write_all(EVERYTHING),
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
         Err(error) => Err(error),
