@@ -72,7 +72,7 @@ log "swapping two trusted CAs also reorders ca.crt"
 declare_ca new 'trust = [file("old.pem")]'
 converge
 declare_ca old 'trust = [file("new.pem")]'
-run_expect 0 quorate plan -verbose
+run_expect 0 quorate plan
 assert_contains "$OUT" "first, for kubeadm"
 rotate
 on_host h1 kubeadm certs renew etcd-server --config /root/kubeadm.yaml

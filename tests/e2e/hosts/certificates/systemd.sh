@@ -16,6 +16,7 @@ rotate_on_lab_hosts
 
 log "a new member"
 declare_host h4
+accept initial-cluster-outdated
 converge
 ENDPOINTS=https://10.77.0.14:2379 assert_clients new-app old-app
 assert_eq "$(on_host h4 "stat -c '%U %a' $PKI/peer.key")" "etcd 600" "the new member's key"

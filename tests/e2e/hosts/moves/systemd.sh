@@ -36,7 +36,7 @@ start_writer moves "$ENDPOINTS"
 for moment in Pre Post; do
   log "a member whose ExecStart$moment fails there goes back"
   each_lab_host on_host_first "mkdir -p /etc/systemd/system/etcd.service.d && cd \$_ &&
-    printf '[Service]\nExecStart$moment=/bin/sh -c \"! grep -rq /mnt/fast /etc/etcd /etc/default\"\n' >picky.conf && systemctl daemon-reload"
+    printf '[Service]\nExecStart$moment=/bin/sh -c \"! grep -q /mnt/fast /etc/default/etcd\"\n' >picky.conf && systemctl daemon-reload"
   run_expect 1 quorate apply -auto-approve
   assert_contains "$OUT$ERR" "rolled back"
   each_lab_host assert_runs_in /var/lib/etcd /var/lib/etcd/member/wal

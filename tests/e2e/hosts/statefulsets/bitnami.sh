@@ -10,7 +10,7 @@ script_starts() { on_host h1 "cat /volumes/$SET-*/script-starts" | wc -l; }
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.5.37
 start_kubernetes 3.6.18
 allow_changes
-install_own_chart app 3.5.33
+install_own_chart app 3.5.33 --set-string takesSnapshots=yes
 load_own_image 3.5.37 r0
 write_to_pods start_writer load
 
@@ -42,6 +42,10 @@ write_to_pods start_writer load
 log "a move is killed, and reverted"
 template=$(set_field .spec.template)
 declare_image "$UPSTREAM:\${version}-0"
+run_expect 1 quorate apply -auto-approve
+assert_contains "$ERR" -accept=chart-snapshots-end
+assert_eq "$(set_field .spec.template)" "$template" "the template"
+accept chart-snapshots-end
 kill_at "$(entry_of outcome start)" 0 apply
 assert_contains "$(pod_images)" "$UPSTREAM"
 declare_no_image

@@ -230,7 +230,7 @@ from_3_6_to_3_7() {
   assert_contains "$OUT$ERR" "m2: digest of its settings files was"
 
   log "the complete upgrade"
-  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.7.5
+  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.7.5 -accept=unreviewed-edit
   runs_with m1 --enable-distributed-tracing --peer-skip-client-san-verification --corrupt-check-time=10m \
     --feature-gates=CompactHashCheck=true,LeaseCheckpoint=true,LeaseCheckpointPersist=true,InitialCorruptCheck=true,StopGRPCServiceOnDefrag=true,TxnModeWriteWithSharedBuffer=true
   assert_contains "$(cat "$config")" 'feature-gates: "InitialCorruptCheck=true,LeaseCheckpoint=false"

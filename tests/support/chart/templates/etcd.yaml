@@ -38,6 +38,7 @@ spec:
           volumeMounts: [{name: data, mountPath: /bitnami/etcd}]
           env:
             - {name: ETCD_ON_K8S, value: "yes"}
+            - {name: ETCD_DISASTER_RECOVERY, value: {{ .Values.takesSnapshots | default "no" | quote }}}
             - {name: ETCD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: ETCD_ROOT_PASSWORD, valueFrom: {secretKeyRef: {name: kv-password, key: root}}}
             - {name: ETCD_BCRYPT_COST, value: "4"}
