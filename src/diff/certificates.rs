@@ -30,6 +30,7 @@ pub(crate) struct Observed {
     pub kubeadm: BTreeMap<MemberName, KubeadmFiles>,
     /// The certificate chain of the `client` block, if it has one.
     pub client: Vec<Certificate>,
+    /// By the hosts' clocks.
     pub now: Timestamp,
 }
 
@@ -104,8 +105,8 @@ pub struct Needs<'a> {
     pub has_unknown_trust: bool,
     /// The process presents the right certificates only after a restart.
     pub needs_restart_to_serve: bool,
-    /// A certificate that it has or presents, or the CA behind it, has expired.
-    pub is_expired: bool,
+    /// A certificate that it has or presents has expired or is not valid yet, or the CA behind it has expired.
+    pub is_out_of_date: bool,
 }
 
 impl<'a> Needs<'a> {
@@ -129,7 +130,7 @@ impl<'a> Needs<'a> {
             has_stale_trust: false,
             has_unknown_trust: false,
             needs_restart_to_serve: false,
-            is_expired: false,
+            is_out_of_date: false,
         };
         for file in files {
             if file.purpose == Purpose::Trust {
@@ -160,8 +161,9 @@ impl<'a> Needs<'a> {
             let is_foreign = !certificate.is_signed_by(&observed.authority(file.side).certificate);
             needs.changes_ca |= is_foreign;
             needs.changes_client_ca |= is_foreign && file.side == Side::Client;
-            needs.is_expired |= [certificate].into_iter().chain(presented).any(|leaf| leaf.not_after < observed.now)
-                || needs.has_only_expired_anchors(file, observed);
+            needs.is_out_of_date |=
+                [certificate].into_iter().chain(presented).any(|leaf| !leaf.is_valid_at(observed.now))
+                    || needs.has_only_expired_anchors(file, observed);
             if let Some(why) = why {
                 add(&mut needs.renewals, name, file, why, missing);
             }
@@ -177,7 +179,7 @@ impl<'a> Needs<'a> {
     pub fn is_more_than_renewal(&self) -> bool {
         let changes_trust =
             self.changes_ca || self.has_stale_trust || !self.trust.is_empty() || self.kubeadm.key.is_some();
-        changes_trust || self.is_expired || self.renewals.iter().any(|file| !file.names.is_empty())
+        changes_trust || self.is_out_of_date || self.renewals.iter().any(|file| !file.names.is_empty())
     }
 
     pub fn ca_files(&self) -> impl Iterator<Item = &'a TlsFile> + use<'a> {
@@ -229,6 +231,8 @@ pub fn renewal_reason(
     let expiry = certificate.not_after;
     if expiry < observed.now {
         Some(format!("expired on {}", expiry.date()))
+    } else if observed.now < certificate.not_before {
+        Some(format!("is not valid before {}", certificate.not_before))
     } else if !certificate.is_signed_by(ca) {
         Some("is from another CA".to_owned())
     } else if !missing.is_empty() {

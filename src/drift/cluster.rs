@@ -24,7 +24,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
     record(Check::ClusterCreated, cluster::created(input.inventory, survey));
     for check in Check::ALL {
         let judged = match check {
-            Check::LeaderStable => Some(elections::leader_stable(survey, input.now)),
+            Check::LeaderStable => Some(elections::leader_stable(survey, input.inventory.time_on_hosts(input.now))),
             _ => check.definition().judge_cluster(survey),
         };
         if let Some(judged) = judged {

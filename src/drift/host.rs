@@ -227,8 +227,9 @@ fn expires_soon(input: &Input<'_>, certificate: &CertificateFacts) -> Option<Pro
         return None;
     }
     let end = certificate.validity?.not_after;
-    let left = end.since(input.now);
-    (end >= input.now && left <= min_validity.duration()).then(|| {
+    let now = input.inventory.time_on_hosts(input.now);
+    let left = end.since(now);
+    (end >= now && left <= min_validity.duration()).then(|| {
         let found = format!("{} expires at {end}, in {}", describe(certificate), format_duration(left));
         Problem::new(format!("certificates are valid for more than {min_validity}"), found)
     })

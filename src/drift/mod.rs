@@ -9,6 +9,7 @@
 mod auth;
 mod baseline;
 pub mod change;
+mod clocks;
 mod cluster;
 mod finding;
 mod fixes;
@@ -312,6 +313,7 @@ pub(crate) fn find(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
     memory::check_encryption_chosen(input, &mut judge);
     let outdated = crate::health::exposure::outdated_facts(&survey, input.knowledge, input.now);
     advice.extend(fixes::as_advice(input, Check::ReleaseExposure, Vec::from_iter(outdated)));
+    advice.extend(fixes::as_advice(input, Check::Clocks, clocks::check(input.inventory, &mut judge)));
     let (checks, found) = judge.finish();
     let last_seen = input.memory.as_left.as_ref().map(Baseline::last_seen).unwrap_or_default();
     let Input { cluster, inventory, knowledge, now, .. } = *input;

@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use crate::drift::{self, Baseline, Check, CheckResult, Drift, Finding, Memory};
 use crate::erased::Order as _;
+use crate::facts::clocks::ClockSkew;
 use crate::facts::holds::Hold;
 use crate::facts::identity::CopySource;
 use crate::facts::inventory::{EtcdFacts, Inventory};
@@ -32,6 +33,9 @@ pub struct Status {
     /// The pauses of unattended work, and the reservation of a stop.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub holds: Vec<Hold>,
+    /// The clocks that are wrong.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub clocks: Vec<ClockSkew>,
     /// `None` if no member responds, or if the members serve different clusters and it is unclear which is the declared
     /// one.
     pub cluster_id: Option<ClusterId>,
@@ -192,6 +196,7 @@ pub(crate) fn with_baseline(
         looked_at: inventory.taken_at,
         under_way: None,
         holds: inventory.pause_files().collect(),
+        clocks: inventory.clock_skews(),
         cluster_id: survey.cluster_id(),
         identity: inventory.own_record().map(|own| own.identity),
         copy_of: inventory.own_record().and_then(|own| own.copy_of.clone()),

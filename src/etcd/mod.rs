@@ -112,6 +112,8 @@ pub struct TlsAccess {
     pub shown_pem: Option<String>,
     /// The name or address that the server's certificate must be valid for: the host of the client URL.
     pub server_name: String,
+    /// The clock by which the server's certificate must be valid.
+    pub clock: crate::clock::HostClock,
 }
 
 impl TlsAccess {

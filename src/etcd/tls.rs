@@ -89,7 +89,7 @@ fn verifier(access: &TlsAccess, provider: Arc<CryptoProvider>) -> Result<Verifie
     }
     let presented =
         access.shown_pem.as_ref().and_then(|pem| CertificateDer::pem_slice_iter(pem.as_bytes()).next()?.ok());
-    Verifier::new(store, trusted, presented, provider)
+    Verifier::new(store, trusted, presented, provider, access.clock)
         .map_err(|error| problem(format!("the CA file cannot be used: {error}"), FIX))
 }
 
@@ -199,11 +199,11 @@ fn explain_certificate(error: &CertificateError, name: &str) -> TlsProblem {
         ),
         CertificateError::Expired | CertificateError::ExpiredContext { .. } => problem(
             format!("the certificate has expired: {error}"),
-            "renew the member's certificate, and check the clock of this machine",
+            "renew the member's certificate, and check the clocks",
         ),
         CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => problem(
             format!("the certificate is not valid yet: {error}"),
-            "check the clock of this machine and when the certificate was issued",
+            "check the clocks, and when the certificate was issued",
         ),
         CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => problem(
             format!("the certificate is not valid for servers: {error}"),

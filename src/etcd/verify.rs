@@ -4,6 +4,7 @@
 //! server that presents it and has its key is that member.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{VerifierBuilderError, WebPkiServerVerifier, verify_server_name};
@@ -15,6 +16,8 @@ use x509_parser::prelude::{FromDer as _, X509Certificate};
 
 use crate::crypto::verify_tls12_signature_with_raw_key;
 
+use crate::clock::HostClock;
+
 #[derive(Debug)]
 pub(super) struct Verifier {
     standard: Arc<WebPkiServerVerifier>,
@@ -22,6 +25,7 @@ pub(super) struct Verifier {
     /// The certificate that was read from the member's host.
     on_host: Option<CertificateDer<'static>>,
     algorithms: WebPkiSupportedAlgorithms,
+    clock: HostClock,
 }
 
 impl Verifier {
@@ -31,10 +35,11 @@ impl Verifier {
         trusted: Vec<CertificateDer<'static>>,
         on_host: Option<CertificateDer<'static>>,
         provider: Arc<CryptoProvider>,
+        clock: HostClock,
     ) -> Result<Self, VerifierBuilderError> {
         let algorithms = provider.signature_verification_algorithms;
         let standard = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider).build()?;
-        Ok(Self { standard, trusted, on_host, algorithms })
+        Ok(Self { standard, trusted, on_host, algorithms, clock })
     }
 
     /// Returns the key of a certificate that rustls cannot parse, if it is the one from the member's host.
@@ -55,8 +60,9 @@ impl ServerCertVerifier for Verifier {
         intermediates: &[CertificateDer<'_>],
         server_name: &ServerName<'_>,
         ocsp_response: &[u8],
-        now: UnixTime,
+        _on_controller: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
+        let now = UnixTime::since_unix_epoch(Duration::from_millis(self.clock.now().unix_millis()));
         let verdict = self.standard.verify_server_cert(end_entity, intermediates, server_name, ocsp_response, now);
         // rustls has no dedicated error for a CA certificate or a version 1 certificate.
         let is_other = matches!(verdict, Err(Error::InvalidCertificate(CertificateError::Other(_))));

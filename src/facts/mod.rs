@@ -3,6 +3,7 @@
 pub(crate) mod auth;
 pub(crate) mod boot;
 pub(crate) mod clients;
+pub(crate) mod clocks;
 pub(crate) mod data_move;
 pub(crate) mod data_swap;
 pub(crate) mod holds;

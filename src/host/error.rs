@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::connect_errors::ConnectFailure;
 use crate::units::host_text::sanitize;
 use crate::units::{Fix, Hinted};
+use crate::units::{fix, quorate};
 
 #[derive(Debug, thiserror::Error)]
 pub enum HostError {
@@ -31,6 +32,9 @@ pub enum HostError {
     /// Nothing was run.
     #[error("{host}: cannot start `{command}`: {reason}")]
     Start { host: String, command: String, reason: String },
+    /// The host has refused the command, or the rest of a script.
+    #[error("{host}: `{command}` was refused, because another run has taken the lock")]
+    Overtaken { host: String, command: String },
     #[error("{host}: cannot connect to {address}:{port}: {reason}")]
     Dial { host: String, address: String, port: u16, reason: String },
     #[error("{host}: {path}: {reason}")]
@@ -46,6 +50,9 @@ impl Hinted for HostError {
             Self::Connect { fix, .. } => fix,
             Self::Access { fix, .. } => fix,
             Self::Kubernetes { fixes, .. } => return fixes.clone(),
+            Self::Overtaken { .. } => {
+                return vec![fix!("run ", quorate!("status"), " to see what the cluster needs now")];
+            }
             Self::Lost { .. } => "check that the host is up and reachable, then continue",
             _ => return Vec::new(),
         };

@@ -22,9 +22,18 @@ macro_rules! file_helpers {
 }
 pub(crate) use file_helpers;
 
+macro_rules! load {
+    () => {
+        "quorate_script=$(dd bs=1 count=\"$1\" 2>/dev/null); shift"
+    };
+}
+
 /// Runs a script that precedes the data on standard input. Its first argument is the script's length. With the helpers, a script is
 /// too long for the command line of some SSH servers, and would fill the log of sudo.
-pub(super) const LOADER: &str = "length=$1; shift; eval \"$(dd bs=1 count=\"$length\" 2>/dev/null)\"";
+pub(super) const LOADER: &str = concat!(load!(), "; eval \"$quorate_script\"");
+
+/// The part of [`LOADER`] that reads the script.
+pub(super) const LOAD: &str = load!();
 
 impl Command {
     /// Runs a constant script, which can read `input`.

@@ -17,6 +17,7 @@ use super::framing::{Marker, MarkerFinder, words};
 use super::link::{Exit, Link, LinkError, Running};
 use super::reconnect::Reconnecting;
 use super::{Host, HostError};
+use crate::clock::since_boot;
 use crate::erased::tasks;
 use crate::kubernetes::Lease;
 use crate::spec::model::Become;
@@ -57,6 +58,11 @@ const MAX_LINE_LEN: usize = 8 * 1024;
 
 /// The maximum amount of the script's stderr that is kept.
 const MAX_STDERR: usize = 4 * 1024;
+
+const TAKEN: &str = "another run has taken it";
+
+/// Without a confirmation for this long, another run may soon take the lock. A Lease lasts 40 seconds.
+const MAX_UNCONFIRMED: Duration = Duration::from_secs(30);
 
 /// A request for a lock.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -167,7 +173,7 @@ impl LockPulse {
         let confirmed = async {
             loop {
                 match &*state.borrow_and_update() {
-                    State::Lost { why } => return Err(why.clone()),
+                    State::Lost { why, .. } => return Err(why.clone()),
                     State::LockProcess { at } if *at >= since => return Ok(()),
                     State::LockProcess { .. } => {}
                 }
@@ -203,11 +209,11 @@ enum Attempt {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum State {
     /// When the last heartbeat that got a response was sent, since boot.
-    LockProcess {
-        at: Duration,
-    },
+    LockProcess { at: Duration },
     Lost {
         why: String,
+        /// When the loss was noticed, since boot.
+        at: Duration,
     },
 }
 
@@ -240,6 +246,20 @@ impl HostLock {
         self.pulse.confirm_since(since_boot().saturating_sub(MAX_HEARTBEAT_AGE)).await
     }
 
+    /// Returns whether another run is known to have held the lock, without asking the host.
+    pub(crate) fn is_taken(&self) -> bool {
+        match &self.kind {
+            LockKind::Script { host, .. } => host.is_overtaken(),
+            LockKind::Lease { .. } => self.pulse.age().is_none(),
+        }
+    }
+
+    /// Returns whether the lock has gone unconfirmed for so long that it proves nothing.
+    pub(crate) fn has_lapsed(&self) -> bool {
+        let (State::LockProcess { at } | State::Lost { at, .. }) = *self.pulse.state.borrow();
+        since_boot().saturating_sub(at) > MAX_UNCONFIRMED
+    }
+
     pub(crate) fn pulse(&self) -> LockPulse {
         self.pulse.clone()
     }
@@ -251,6 +271,9 @@ impl HostLock {
 
     /// Checks the lock, and takes it again if it was lost with its connection.
     pub(crate) async fn restore(&mut self) -> Relocked {
+        if self.is_taken() {
+            return Relocked::Taken(TAKEN.to_owned());
+        }
         let Err(why) = self.pulse.echo().await else { return Relocked::Held };
         let LockKind::Script { host, request, .. } = &self.kind else {
             // A Lease goes on trying to renew itself until another run has taken it.
@@ -261,7 +284,7 @@ impl HostLock {
                 *self = lock;
                 Relocked::Held
             }
-            Err(LockError::Taken { .. }) => Relocked::Taken("another run has taken it".to_owned()),
+            Err(LockError::Taken { .. }) => Relocked::Taken(TAKEN.to_owned()),
             Err(LockError::Failed { reason, .. }) => Relocked::Lost(reason),
             Err(LockError::Host(HostError::Connect { reason, .. })) => Relocked::Unreachable(reason),
             Err(LockError::Host(error)) => Relocked::Unreachable(error.to_string()),
@@ -358,6 +381,7 @@ impl Host {
         let path = process.path_of(request, "lock");
         if matches!(&response, Ok(Some(line)) if !line.starts_with("failed")) {
             self.set_timer_dir(process.path_of(request, "timer"));
+            self.claim_lock(process.path_of(request, "last"), request.record.clone());
         }
         match response {
             Err(_) => Err(HostError::Deadline { host: host(), command, deadline: ACQUIRE_TIMEOUT }.into()),
@@ -406,7 +430,7 @@ async fn keep_renewed(lease: std::sync::Weak<Lease>, state: watch::Sender<State>
         let Ok(renewed) = timeout(HEARTBEAT_TIMEOUT, lease.renew()).await else { continue };
         match renewed {
             Ok(true) => drop(state.send(State::LockProcess { at })),
-            Ok(false) => return drop(state.send(State::Lost { why: "another run has taken it".to_owned() })),
+            Ok(false) => return drop(state.send(State::Lost { why: TAKEN.to_owned(), at })),
             // Until a renewal succeeds, a check of the lock waits, and then fails.
             Err(error) => tracing::debug!(%error, "cannot renew the Lease"),
         }
@@ -451,7 +475,7 @@ async fn keep_alive(
             Err(_) => break format!("its host did not respond within {HEARTBEAT_TIMEOUT:?}"),
         }
     };
-    let _ = state.send(State::Lost { why });
+    let _ = state.send(State::Lost { why, at: since_boot() });
 }
 
 /// The lock script on the host, and its streams.
@@ -572,11 +596,4 @@ async fn read_tail(mut stream: Box<dyn AsyncRead + Send + Unpin>) -> Vec<u8> {
         }
     }
     kept
-}
-
-/// Returns the time since boot, including time spent suspended, so that a lock is not considered fresh after a laptop
-/// wakes up.
-fn since_boot() -> Duration {
-    let now = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
-    Duration::new(u64::try_from(now.tv_sec).unwrap_or_default(), u32::try_from(now.tv_nsec).unwrap_or_default())
 }

@@ -22,7 +22,7 @@ main() {
     choose_directory
     lock=$directory/$name.lock
     timer=$directory/$name.timer
-    # The record and the process of the last holder. It stays after the release.
+    # The record and the process of the last holder. It stays after the release, for lock_check.rs.
     last=$directory/$name.last
     for file in "$lock" "$last"; do
         [ ! -L "$file" ] || fail "$file is a symbolic link"
@@ -40,7 +40,7 @@ main() {
     # A user who ends this process wants the run to lose its lock.
     trap 'rm -f -- "$last"; exit 0' TERM
     printf '%s\n' "$record" >"$lock" || fail "cannot write $lock"
-    { printf '%s\n' "$record" "$$:$(start_of "$$")" >"$last"; } 2>/dev/null
+    { printf '%s\n' "$record" "$$:$(start_of "$$")" >"$last"; } 2>/dev/null || rm -f -- "$last"
     if [ -d "$timer" ]; then echo held timer; else echo held; fi
     # Without timeout(1), the lock is released only when the connection closes.
     clock=

@@ -24,6 +24,7 @@ mod helpers;
 mod jump;
 mod link;
 mod lock;
+mod lock_check;
 mod login;
 mod login_shell;
 mod mux;
@@ -55,6 +56,7 @@ pub(crate) use fence::Fence;
 pub(crate) use forward::is_loopback;
 pub(crate) use helpers::{file_helpers, path_helpers};
 pub(crate) use lock::{HostLock, LockError, LockPlace, LockPulse, LockRequest, Relocked};
+use parking_lot::Mutex;
 pub(crate) use script::part_separator;
 use tokio::io::{AsyncRead, AsyncWrite};
 pub use transfer::{Sent, Stored, TRANSFER_STALL};
@@ -63,9 +65,11 @@ use self::fence::SharedFence;
 use self::link::Link;
 use self::perform::{CommandInput, Job};
 use self::reconnect::Reconnecting;
+use crate::clock::HostClock;
 use crate::kubernetes::{Helper, KubeError};
 use crate::spec::model::{Become, Connection, Ssh};
 use crate::units::{Bytes, Hinted};
+use lock_check::LockCheckState;
 
 /// A byte stream to an address as seen from a host.
 pub trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -83,6 +87,8 @@ struct Inner {
     ssh_settings: Option<(Ssh, PathBuf)>,
     round_trips: AtomicU64,
     fence: SharedFence,
+    lock_check: Mutex<LockCheckState>,
+    clock: Mutex<HostClock>,
     /// The shortest time that the lock's process has taken to respond, in microseconds.
     latency: Arc<AtomicU64>,
 }
@@ -96,6 +102,8 @@ impl Inner {
             ssh_settings,
             round_trips: AtomicU64::new(0),
             fence: SharedFence::default(),
+            lock_check: Mutex::default(),
+            clock: Mutex::default(),
             latency: Arc::new(AtomicU64::new(u64::MAX)),
         }
     }
@@ -182,26 +190,37 @@ impl Host {
     ) -> Result<Output, HostError> {
         let fence = self.fence_for(command.privilege);
         let fenced_exec = format!("{}; exec \"$@\"", fence::CHECK);
-        let (program, mut args) = match &fence {
-            Some(fence) => ("sh", vec!["-c", &fenced_exec, "sh", &fence.dir, &fence.token, &command.program]),
-            None => (command.program.as_str(), Vec::new()),
+        let own_args: Vec<&str> = command.args.iter().map(String::as_str).collect();
+        let checked = self.with_lock_check(command.privilege, &command.program, &own_args);
+        let mut words = match &fence {
+            Some(fence) => vec!["sh", "-c", &fenced_exec, "sh", &fence.dir, &fence.token],
+            None => Vec::new(),
         };
-        args.extend(command.args.iter().map(String::as_str));
+        words.extend(checked.iter().map(String::as_str));
         let job = Job {
             what: command.program.clone(),
-            program,
-            args: &args,
+            program: words[0],
+            args: &words[1..],
             privilege: command.privilege,
             input: CommandInput::Bytes(&command.stdin),
             deadline: command.deadline,
             stall: None,
             max_output: limit,
         };
-        let output = self.perform(job, sink).await?;
+        let output = self.unless_overtaken(&command.program, self.perform(job, sink).await?)?;
         match &fence {
             Some(fence) => self.unless_refused(fence, &command.program, output),
             None => Ok(output),
         }
+    }
+
+    /// Returns the host's clock, as the last probe has read it.
+    pub(crate) fn clock(&self) -> HostClock {
+        *self.0.clock.lock()
+    }
+
+    pub(crate) fn set_clock(&self, clock: HostClock) {
+        *self.0.clock.lock() = clock;
     }
 
     /// Returns whether commands reach the host without a network.

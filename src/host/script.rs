@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use super::fence::{self, Fence};
 use super::framing::{SCRIPT_END, SCRIPT_START};
 use super::link::Link;
+use super::lock_check;
 use super::perform::{CommandInput, Job};
 use super::spare::Loan;
 use super::{Host, HostError, OUTPUT_LIMIT, Output, Privilege, Script};
@@ -62,12 +63,15 @@ impl Host {
 
     async fn run_script(&self, script: &ScriptRun<'_>, prologue: &str, args: &[&str]) -> Result<Output, HostError> {
         let started = Instant::now();
-        let mut parts = vec![SCRIPT_START, prologue, "\n"];
+        let claim = self.lock_claim(script.privilege);
+        let lock_check = if claim.is_some() { lock_check::CHECK } else { "" };
+        let args: Vec<&str> = claim.iter().flatten().map(String::as_str).chain(args.iter().copied()).collect();
+        let mut parts = vec![SCRIPT_START, lock_check, "\n", prologue, "\n"];
         parts.extend(script.text.split_inclusive(part_separator!()));
         parts.push(SCRIPT_END);
-        let output = self.run_parts(script, &parts, args).await;
+        let output = self.run_parts(script, &parts, &args).await;
         tracing::debug!(host = self.label(), script = script.name, took = ?started.elapsed(), "ran a script");
-        output
+        self.unless_overtaken(script.name, output?)
     }
 
     async fn run_parts(&self, script: &ScriptRun<'_>, parts: &[&str], args: &[&str]) -> Result<Output, HostError> {

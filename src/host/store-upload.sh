@@ -47,6 +47,7 @@ if [ "$file" != "$part" ]; then exec 5<"$file" && file=/proc/self/fd/5; fi
 exec 8>&-
 has_digest "$file" || fail 8
 set_access "$file" "$mode" || fail 11
+[ -z "${quorate_lock:-}" ] || (require_lock) || fail $?
 rename_path "$part" "$target" || fail 10
 LC_ALL=C stat -c %d:%i:%s:%y:%z "$target" 2>/dev/null
 exit 0

@@ -224,17 +224,20 @@ impl Host {
         remote: &str,
         deadline: Duration,
     ) -> Result<Output, HostError> {
+        let what = format!("{verb} {remote}");
+        let words = self.with_lock_check(Privilege::Elevated, "sh", args);
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let job = Job {
-            what: format!("{verb} {remote}"),
-            program: "sh",
-            args,
+            what: what.clone(),
+            program: words[0],
+            args: &words[1..],
             privilege: Privilege::Elevated,
             input,
             deadline,
             stall: Some(TRANSFER_STALL),
             max_output: Bytes(64 * 1024),
         };
-        self.perform(job, sink).await
+        self.unless_overtaken(&what, self.perform(job, sink).await?)
     }
 }
 

@@ -112,7 +112,7 @@ pub enum Entry {
     StopRequested {
         signal: String,
     },
-    /// A host lock was lost, so another run could be working on that host. The current step is brought to a safe stop.
+    /// A lock was lost. A run that still holds another brings its step to a safe stop, and any other ends at once.
     LockLost {
         reason: String,
     },
@@ -299,6 +299,21 @@ impl Effect {
     /// Returns whether the effect can be abandoned midway. Such an effect needs no cleanup, and may take minutes.
     pub fn can_be_abandoned(&self) -> bool {
         matches!(self, Self::TakeRaftSnapshots | Self::RestoreKeys)
+    }
+
+    /// Returns whether the effect goes on after its controller was suspended. It acts only through commands that their host
+    /// refuses to a run that was overtaken, and one of them may still be running.
+    pub(crate) fn outlasts_suspension(&self) -> bool {
+        match self {
+            Self::Stage | Self::Prepare | Self::ReadyData | Self::AssembleData | Self::LayRestored => true,
+            Self::Operate { operation, .. } => {
+                matches!(operation, Operation::CopyDataDir { .. } | Operation::Hook(_) | Operation::Reboot(_))
+            }
+            Self::Membership { operation, .. } => {
+                matches!(operation, MembershipOperation::CopyData | MembershipOperation::Trial)
+            }
+            _ => false,
+        }
     }
 
     /// Returns whether the effect only copies data, beside members that it leaves alone. A later run removes what is left of it.

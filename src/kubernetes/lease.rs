@@ -26,6 +26,17 @@ pub(crate) enum LeaseOutcome {
 }
 
 impl Lease {
+    pub fn name_for(stateful_set: &str) -> String {
+        format!("quorate-{stateful_set}")
+    }
+
+    pub async fn require_holder(namespace: &Namespace, name: &str, holder: &str) -> Result<(), KubeError> {
+        match namespace.read(ObjectKind::Lease, name).await? {
+            Some(lease) if holder_of(&lease) == holder => Ok(()),
+            _ => Err(KubeError::Failed(format!("another run has taken Lease {name}"))),
+        }
+    }
+
     /// `has_ended` recognizes a holder whose Lease need not expire first.
     pub async fn acquire(
         namespace: &Namespace,

@@ -51,6 +51,7 @@ pub(super) fn endpoint(
                 // This is optional: without it, the member is verified by its CA.
                 shown_pem: pem(&materials.shown).ok().flatten(),
                 server_name: name.clone(),
+                clock: host.clock(),
             }),
         };
         if let (Some(tls), Ok(Some(peer_ca))) = (&mut tls, pem(&materials.peer_ca)) {

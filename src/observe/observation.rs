@@ -31,7 +31,7 @@ const MAX_STOP_CHECKS: u32 = 15;
 #[derive(Clone)]
 pub struct ObserveOptions<'a> {
     pub knowledge: &'a Knowledge,
-    /// The time of the observation, for display and for checking the validity of certificates.
+    /// The time of the observation, by the controller's clock.
     pub now: Timestamp,
     /// A token, new for each observation, that separates the probe's output from anything else that a login prints.
     pub nonce: String,
@@ -300,7 +300,7 @@ async fn observe_host(
         setup = member::find(&output, &declared);
     }
     container::record_binary(&mut output, &setup);
-    let mut facts = facts::host_facts(&output, &setup, &declared, options.now);
+    let mut facts = facts::host_facts(&output, &setup, &declared, host.clock().now());
     let mut needed = member::missing_paths(&output, &setup, &declared);
     let wanted = wanted_materials(cluster, member, &facts, &setup, options.knowledge);
     if let Ok((_, _, materials)) = &wanted {
@@ -309,7 +309,7 @@ async fn observe_host(
     if !needed.is_empty() {
         output.merge(run(&ProbeRequest::paths_only(setup.account.as_ref()), &needed).await?);
         setup = member::find(&output, &declared);
-        facts = facts::host_facts(&output, &setup, &declared, options.now);
+        facts = facts::host_facts(&output, &setup, &declared, host.clock().now());
     }
     let wanted = wanted_materials(cluster, member, &facts, &setup, options.knowledge);
     // Certificates that a config file names are only known at this point.
@@ -324,7 +324,8 @@ async fn observe_host(
         output.merge(run(&ProbeRequest::paths_only(setup.account.as_ref()), &unread).await?);
     }
     facts.vitals.dials = links::dials(&output, peers);
-    facts.client_certificate = client_certificate(cluster, &output, options.now);
+    facts.vitals.clock_seconds_ahead = host.clock().seconds_ahead();
+    facts.client_certificate = client_certificate(cluster, &output, host.clock().now());
     let endpoint = wanted
         .map_err(not_asked)
         .and_then(|(target, http, materials)| endpoint(&output, host, member, (&target, &http), &materials, options))

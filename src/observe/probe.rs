@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::clock::{HostClock, since_boot};
 use crate::facts::inventory::Unobserved;
 use crate::host::{Host, HostError, Output, Privilege, Script};
 use crate::observe::member::{Account, ProbePath};
@@ -150,12 +151,17 @@ pub async fn run(
     let script = Script { name: "probe", text: SCRIPT, privilege: Privilege::Elevated, deadline };
     let args = request.args(nonce, paths, items);
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
+    let asked_at = since_boot();
     let output = host.script(&script, &args).await?;
-    read(&output, nonce).map_err(|problem| ProbeError::Answer {
+    let output = read(&output, nonce).map_err(|problem| ProbeError::Answer {
         host: host.label().to_owned(),
         problem,
         told: describe_failure(&output),
-    })
+    })?;
+    if let Some(time) = output.time {
+        host.set_clock(HostClock::from_reading(time, asked_at));
+    }
+    Ok(output)
 }
 
 pub fn read(output: &Output, nonce: &str) -> Result<ProbeOutput, RecordError> {

@@ -8,6 +8,7 @@ use crate::facts::inventory::{Device, DialOutcome, Elsewhere, Limit};
 use crate::observe::records::Record;
 use crate::observe::runtimes::{LaunchRecords, Managed, PodRecords, Unit};
 use crate::pki::{Certificate, PrivateKey};
+use crate::units::Timestamp;
 use crate::units::{Bytes, Minor, Sha256};
 
 /// The parsed output of the probe on one host.
@@ -15,6 +16,8 @@ use crate::units::{Bytes, Minor, Sha256};
 pub struct ProbeOutput {
     pub machine: String,
     pub hostname: String,
+    /// The host's time, in whole seconds.
+    pub time: Option<Timestamp>,
     pub machine_id: Option<String>,
     pub systemd: bool,
     /// Programs that the probe needs and the host lacks.
@@ -357,6 +360,9 @@ impl ProbeOutput {
         match record.key.as_str() {
             "machine" => self.machine = rest.to_owned(),
             "hostname" => self.hostname = record.text.clone(),
+            "clock" => {
+                self.time = first.parse::<u32>().ok().map(|seconds| Timestamp::from_unix_seconds(seconds.into()))
+            }
             "machine-id" => self.machine_id = Some(record.text.clone()),
             "systemd" => self.systemd = true,
             "unprivileged" => self.unprivileged = true,

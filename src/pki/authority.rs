@@ -13,9 +13,10 @@ use x509_parser::extensions::ParsedExtension;
 use super::certificate::pem_block;
 use super::request::{KeyType, SigningRequest, named, renewal_params};
 use super::{Certificate, PkiError, der, to_pem};
+use crate::clock::HostClock;
 use crate::units::{Sha256, Timestamp};
 
-/// Certificates are valid from this long ago, for hosts whose clocks are behind.
+/// Certificates are valid from this long ago, for clients whose clocks are behind.
 const BACKDATE: Duration = Duration::from_secs(3600);
 
 /// Positions in a TBSCertificate (RFC 5280, section 4.1).
@@ -35,6 +36,8 @@ pub(crate) struct Authority {
     /// Those that are declared for their own sake, and not just as the issuer of another.
     anchors: Vec<Certificate>,
     pub validity: Duration,
+    /// The clock of the hosts that must accept what it issues.
+    pub clock: HostClock,
 }
 
 enum Signer {
@@ -115,7 +118,16 @@ impl Authority {
         }
         let signer = Signer::Command(command);
         let key_type = KeyType::default();
-        Ok(Self { certificate, signer, key_type, intermediates, declared, anchors, validity })
+        Ok(Self {
+            certificate,
+            signer,
+            key_type,
+            intermediates,
+            declared,
+            anchors,
+            validity,
+            clock: HostClock::default(),
+        })
     }
 
     pub fn sign_command(&self) -> Option<&[String]> {
@@ -180,15 +192,18 @@ impl Authority {
 
     pub fn sign_request(&self, request: &SigningRequest, now: Timestamp) -> Result<KeyAndCertificate, PkiError> {
         let subject = request.subject_der.as_deref().map(|subject| (SUBJECT, subject));
-        let certificate =
-            self.sign(dated(request.params.clone(), now, self.expiry(now))?, &request.key, subject.as_slice())?;
+        let certificate = self.sign(
+            dated(request.params.clone(), now - self.clock.lag(), self.expiry(now))?,
+            &request.key,
+            subject.as_slice(),
+        )?;
         Ok(KeyAndCertificate { certificate, key: request.key_pem.clone() })
     }
 
     /// Issues a certificate with the public key, subject, names and usages of `old`, and any missing `hosts`. Keeping
     /// the key means that only one file changes, so etcd can never read a pair that does not match.
     pub fn renew(&self, old: &Certificate, hosts: &[String], now: Timestamp) -> Result<String, PkiError> {
-        let params = dated(renewal_params(old, hosts)?, now, self.expiry(now))?;
+        let params = dated(renewal_params(old, hosts)?, now - self.clock.lag(), self.expiry(now))?;
         self.sign(
             params,
             self.key()?,
@@ -265,7 +280,7 @@ fn check_ca(ca: &Certificate, now: Timestamp) -> Result<(), PkiError> {
         return Err(PkiError::NotCa(subject));
     }
     if !ca.is_valid_at(now) {
-        return Err(PkiError::NotValid { subject, from: ca.not_before.date(), until: ca.not_after.date() });
+        return Err(PkiError::NotValid { subject, from: ca.not_before, until: ca.not_after, now: now.whole_second() });
     }
     Ok(())
 }

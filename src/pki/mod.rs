@@ -8,6 +8,7 @@ mod request;
 #[cfg(test)]
 mod tests;
 
+use crate::units::Timestamp;
 pub(crate) use authority::{Authorities, Authority, KeyAndCertificate, LocalUser, Usage, for_local_user, new_ca};
 pub(crate) use certificate::{Certificate, to_pem};
 pub(crate) use private_key::PrivateKey;
@@ -20,8 +21,8 @@ pub(crate) enum PkiError {
     NoCertificate(&'static str),
     #[error("ca_cert ({0}) is not a CA certificate: it lacks CA:TRUE, or may not sign certificates")]
     NotCa(String),
-    #[error("ca_cert ({subject}) is only valid from {from} to {until}")]
-    NotValid { subject: String, from: jiff::civil::Date, until: jiff::civil::Date },
+    #[error("ca_cert ({subject}) is only valid from {from} to {until}, and the hosts' clocks show {now}")]
+    NotValid { subject: String, from: Timestamp, until: Timestamp, now: Timestamp },
     #[error("ca_key is not an unencrypted ECDSA key, or RSA key of at least 2048 bits, in PKCS#1, SEC1 or PKCS#8")]
     BadKey,
     #[error("ca_key is not the key of ca_cert ({0})")]

@@ -76,7 +76,11 @@ impl<'a> ActiveRun<'a> {
     /// A point at which the controller may crash. Returns whether it is still alive.
     pub fn instruction(&mut self) -> bool {
         if self.halt.is_none() {
+            let before = self.sim.world.now;
             self.halt = self.sim.instruction().err();
+            if self.is_blind_to_sleep() {
+                self.missed += self.sim.world.now - before;
+            }
             self.deliver_stop();
         }
         self.halt.is_none()
@@ -93,8 +97,7 @@ impl<'a> ActiveRun<'a> {
         }
     }
 
-    /// Suspends the controller if that fault is due. Not during an effect, because no check can close the gap between the last
-    /// reading of the clock and a command.
+    /// Suspends the controller if that fault is due, unless an effect is running.
     pub fn maybe_suspend(&mut self) {
         if self.effect.is_none() {
             let before = self.sim.world.now;
@@ -234,6 +237,10 @@ impl Clock for Bridge<'_> {
 
     fn wall(&self) -> SystemTime {
         SystemTime::UNIX_EPOCH + self.elapsed()
+    }
+
+    fn suspensions(&self) -> u32 {
+        self.with(|run| if run.is_blind_to_sleep() { 0 } else { run.sim.absence.suspensions })
     }
 
     fn sleep(&self, duration: Duration) -> BoxFuture<'_, ()> {

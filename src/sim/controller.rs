@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use super::sleep::{Absence, Sleep};
 use crate::facts::inventory::Inventory;
 use crate::journal::Ending;
 use crate::plan::Held;
@@ -62,6 +63,9 @@ pub enum Applied {
 pub struct Counts {
     pub applies: u32,
     pub deaths: u32,
+    /// Suspensions that have outlasted the locks, and those after which another run had held them.
+    pub sleeps: u32,
+    pub overtaken: u32,
     pub effects: u32,
     pub entries: u32,
     pub faults: u32,
@@ -86,6 +90,9 @@ pub struct Sim {
     pub mutation: Option<Mutation>,
     /// The controller crashes after this many instructions.
     pub fuse: Option<u32>,
+    /// The controller is suspended there instead.
+    pub sleep: Option<Sleep>,
+    pub(super) absence: Absence,
     pub counts: Counts,
     /// The outcome of the last command, if the trial ended with it.
     pub last: Option<Applied>,
@@ -100,8 +107,8 @@ pub struct Sim {
     pub(super) held: Option<Held>,
     /// The newest run has not succeeded.
     pub(super) cut_off: bool,
-    locked: bool,
-    nested: bool,
+    pub(super) locked: bool,
+    pub(super) nested: bool,
 }
 
 impl Sim {
@@ -115,6 +122,8 @@ impl Sim {
             renderer: Renderer::default(),
             mutation,
             fuse: None,
+            sleep: None,
+            absence: Absence::default(),
             counts: Counts::default(),
             last: None,
             past: PastRuns::default(),
@@ -141,6 +150,10 @@ impl Sim {
             return Err(Halt::Broken);
         }
         if !self.nested {
+            if self.fuse == Some(0) && self.sleep.is_some() {
+                self.fuse = None;
+                self.fall_asleep()?;
+            }
             if let Some(fuse) = &mut self.fuse {
                 if *fuse == 0 {
                     self.world.log(|_| "the controller crashes".to_owned());
@@ -155,12 +168,12 @@ impl Sim {
         Ok(())
     }
 
-    /// Suspends the controller, like a closed laptop. This never happens between the last reading of the clock and a
-    /// command, because no check can close that gap.
+    /// Suspends the controller, like a closed laptop, if that fault is due.
     pub(super) fn suspend(&mut self) {
         let span = std::mem::take(&mut self.world.suspended_for);
         if span > 0 {
             self.world.log(|_| format!("the controller is suspended for {} s", span / 1000));
+            self.absence.note_suspension(span);
             let awake_run = self.world.awake_run.take();
             self.world.advance(span);
             self.world.awake_run = awake_run;
@@ -196,6 +209,9 @@ impl Sim {
             self.world.violate("one-controller", "two controllers are running".to_owned());
         }
         if !self.nested {
+            self.absence.begin_command();
+        }
+        if !before {
             self.expire_earlier_timers();
         }
         let applied = self.run_rungs(command);
@@ -210,7 +226,10 @@ impl Sim {
         let mut replace = self.scenario.replace.clone();
         loop {
             let (applied, more) = self.run_rung(command, &mut replace)?;
-            if !more || !matches!(applied, Applied::Ended(Ending::Succeeded)) {
+            if !more
+                || (self.absence.is_overtaken && !self.nested)
+                || !matches!(applied, Applied::Ended(Ending::Succeeded))
+            {
                 return Ok(applied);
             }
         }
@@ -287,6 +306,10 @@ impl Sim {
             }
         }
         hand.instruction = hand.instruction.min(self.world.instructions);
+        if self.absence.is_overtaken && !self.nested {
+            self.world.log(|_| "refused: another run has held the lock".to_owned());
+            return Ok((Applied::Locked, false));
+        }
         let outer_run = self.world.awake_run;
         let ending = self.execute(&plan, &inventory, hand);
         self.world.awake_run = outer_run;

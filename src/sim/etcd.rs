@@ -117,9 +117,12 @@ impl Observer for Bridge<'_> {
         is_open.then_some(()).ok_or_else(|| "connection refused".to_owned())
     }
 
-    /// A lock is lost only with the link.
     async fn check_locks(&self) -> Result<(), String> {
         if self.world(|world| world.has_lost_locks) { Err("the link was lost".to_owned()) } else { Ok(()) }
+    }
+
+    fn have_locks_lapsed(&self) -> bool {
+        self.with(|run| run.sim.absence.has_lapsed && !run.is_blind_to_sleep())
     }
 
     async fn is_link_steady(&self) -> bool {
@@ -139,8 +142,7 @@ impl Observer for Bridge<'_> {
         if self.is_link_silent() {
             return LinkState::Down("the link is lost".to_owned());
         }
-        self.world(|world| world.has_lost_locks = false);
-        LinkState::Up
+        self.with(ActiveRun::take_locks_again)
     }
 }
 
@@ -204,7 +206,12 @@ impl<'a> SimMember<'a> {
         act: impl FnOnce(&mut ActiveRun<'a>) -> bool + Send,
     ) -> Result<(), EtcdError> {
         self.bridge.instruction().await;
-        let result = self.request(request, |run| act(run).then_some(())).await;
+        let result = self
+            .request(request, |run| {
+                run.check_not_overtaken(request);
+                act(run).then_some(())
+            })
+            .await;
         self.bridge.instruction().await;
         result
     }

@@ -54,7 +54,7 @@ impl<'a> SimMember<'a> {
         let no = self.no;
         self.bridge.instruction().await;
         self.connect(operation).await?;
-        let result = self.bridge.with(act);
+        let result = self.bridge.with(|run| run.behind_lock(operation, act));
         let is_lost = self.bridge.world(|world| {
             let Some(span) = world.loses_next[no].take() else { return false };
             world.cut_until[no] = world.now + span;

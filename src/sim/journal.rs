@@ -133,6 +133,7 @@ impl<'a> ActiveRun<'a> {
 
     fn effect_begins(&mut self, step: &'a Step, effect: &Effect) {
         self.check_fold(step, effect);
+        self.check_observed_again(effect);
         self.effect = Some((step, effect.clone()));
         self.notes = EffectNotes::default();
         self.hand.observed = None;
@@ -186,6 +187,9 @@ impl<'a> ActiveRun<'a> {
     }
 
     fn run_ends(&mut self, ending: &Ending) {
+        if self.is_overtaken() {
+            return self.check_advice_after_takeover(ending);
+        }
         self.sim.world.stop_requested = false;
         if let Ending::Held { before } = ending {
             self.sim.held = Held::from_run("held", self.plan, *before);

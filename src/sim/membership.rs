@@ -32,7 +32,7 @@ impl Sim {
         self.declare(self.scenario.targets[0]);
         self.world.advance(50 * TICK);
         self.activate_membership_faults();
-        let has_faults = !self.world.faults.is_empty();
+        let has_faults = !self.world.faults.is_empty() || self.sleep.is_some();
         self.run_with_faults(Command::Apply);
         self.world.heal();
         self.fuse = None;

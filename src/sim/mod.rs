@@ -43,6 +43,7 @@ mod rollbacks;
 mod runtime;
 mod scenario;
 mod settings;
+mod sleep;
 mod timer;
 mod truth;
 mod world;
@@ -54,6 +55,7 @@ pub use controller::{Applied, Counts};
 pub use invariants::Violation;
 pub use mutation::Mutation;
 pub use scenario::Weather;
+pub use sleep::{Meanwhile, Sleep};
 
 use crate::journal::Ending;
 use crate::plan::commands::restore::Begin;
@@ -101,6 +103,8 @@ pub struct Trial {
     pub history: bool,
     /// Kills the first controller at this instruction, overriding the seed.
     pub dies_at: Option<u32>,
+    /// Suspends the first controller instead.
+    pub sleep: Option<Sleep>,
     pub work: Work,
 }
 
@@ -118,7 +122,24 @@ pub struct Report {
 
 impl Trial {
     pub fn new(seed: u64) -> Self {
-        Self { seed, weather: Weather::Rough, mutation: None, history: false, dies_at: None, work: Work::Upgrade }
+        Self {
+            seed,
+            weather: Weather::Rough,
+            mutation: None,
+            history: false,
+            dies_at: None,
+            sleep: None,
+            work: Work::Upgrade,
+        }
+    }
+
+    /// Returns a trial that may detect the mutation.
+    pub fn with_mutation(mutation: Mutation, seed: u64) -> Self {
+        const INSTRUCTIONS: u64 = 200;
+        let trial = Self { mutation: Some(mutation), work: mutation.work(), ..Self::new(seed) };
+        let Some(meanwhile) = Meanwhile::revealing(mutation) else { return trial };
+        let sleep = Sleep { at: u32::try_from(seed % INSTRUCTIONS).unwrap_or_default(), meanwhile };
+        Self { seed: seed / INSTRUCTIONS, weather: Weather::Calm, sleep: Some(sleep), ..trial }
     }
 
     pub fn run(self) -> Report {
@@ -127,7 +148,11 @@ impl Trial {
         if self.dies_at.is_some() {
             scenario.crash_points = vec![self.dies_at];
         }
+        if let Some(sleep) = self.sleep {
+            scenario.crash_points = vec![Some(sleep.at)];
+        }
         let mut sim = Sim::new(scenario, world, self.mutation);
+        sim.sleep = self.sleep;
         let versions: Vec<&Version> = sim.world.releases.iter().map(|release| &release.version).collect();
         let header = format!(
             "seed {}: {} members, {versions:?}, {:?}, rollback points {:?}",

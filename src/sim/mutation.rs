@@ -197,6 +197,14 @@ mutations! {
     RecoversFromOldest = ("recovers-from-oldest", Recover, ["newest-log"]),
     /// a recovery takes every unreachable member for lost
     UnreachableIsLost = ("unreachable-is-lost", Recover, ["one-cluster"]),
+    /// a host runs the script of a run whose lock another run has held
+    HostIgnoresLock = ("host-ignores-lock", Restore, ["lost-lock"]),
+    /// an effect goes on after a suspension, and sends its requests to etcd
+    SleepUnnoticed = ("sleep-unnoticed", Replace, ["lost-lock"]),
+    /// a run that was overtaken advises to repeat its command
+    TakeoverUnnoticed = ("takeover-unnoticed", Upgrade, ["not-resumed"]),
+    /// a run whose locks have expired goes on without observing the members that it has stopped
+    WakesUnobserving = ("wakes-unobserving", Restore, ["observes-again"]),
     /// the survivor keeps running with force-new-cluster
     StaysForced = ("stays-forced", Recover, ["forced-once"]),
 }

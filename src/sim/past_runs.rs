@@ -24,6 +24,11 @@ impl PastRuns {
         Self { keeps: true, ..Self::default() }
     }
 
+    /// Returns what a fresh checkout has. Its runs get other numbers.
+    pub fn of_colleague(&self) -> Self {
+        Self { number: self.number + 100, ..Self::default() }
+    }
+
     pub fn start_run(&mut self, plan: &Plan) -> u32 {
         self.number += 1;
         self.writes_to = None;

@@ -72,7 +72,7 @@ impl Sim {
             return Vec::new();
         }
         self.activate_membership_faults();
-        let has_faults = !self.world.faults.is_empty();
+        let has_faults = !self.world.faults.is_empty() || self.sleep.is_some();
         self.run_with_faults(Command::Recover);
         self.world.heal();
         self.fuse = None;

@@ -170,6 +170,9 @@ impl MemberRuntime for SimMember<'_> {
         Box::pin(async move {
             let no = self.no;
             let now = self.query("status", |run| {
+                if run.effect.is_none() && run.sim.mutated(Mutation::WakesUnobserving) {
+                    return None;
+                }
                 let mut now = process(&run.sim.world, no)?;
                 if digest == Digest::Skip || (run.is_stopping_one() && run.sim.mutated(Mutation::DoneAgain)) {
                     now.exe_sha256 = None;

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use super::{Meanwhile, Sleep};
 use crate::knowledge::{Knowledge, OldBinary};
 use crate::sim::world::refuses_data;
 use crate::sim::{Counts, Mutation, Trial, Weather, Work};
@@ -296,6 +297,52 @@ fn dies_at_every_instruction(work: Work, seeds: usize, is_wanted: impl Fn(&Count
     }
 }
 
+/// A kind of run, and how to recognize a seed that has one.
+type SleepingRun = (Work, fn(&Counts) -> bool);
+
+const SLEEPING_RUNS: [SleepingRun; 5] = [
+    (Work::Upgrade, |counts| counts.completed > 0),
+    (Work::Restore, |counts| counts.replaced > 0),
+    (Work::Rollback, |counts| counts.replaced > 0),
+    (Work::Replace, |counts| counts.list_changes == 3),
+    (Work::Recover, |counts| counts.list_changes > 0),
+];
+
+/// Returns trials that suspend the controller at these instructions, with no other faults.
+fn sleeping_trials(
+    (work, is_wanted): SleepingRun,
+    meanwhile: Meanwhile,
+    instructions: impl Iterator<Item = u32>,
+) -> impl Iterator<Item = Trial> {
+    let calm = |seed| Trial { weather: Weather::Calm, work, ..Trial::new(seed) };
+    let trial = (0..FIXED_SEEDS).map(calm).find(|trial| is_wanted(&trial.run().counts)).expect("a seed has that run");
+    instructions.map(move |at| Trial { sleep: Some(Sleep { at, meanwhile }), ..trial })
+}
+
+#[test]
+fn a_controller_may_be_suspended_at_every_instruction() {
+    let mut failures = Vec::new();
+    for run in SLEEPING_RUNS {
+        for meanwhile in Meanwhile::ALL {
+            let mut sleeps = 0;
+            for trial in sleeping_trials(run, meanwhile, Suite::current().sample(14)) {
+                let report = trial.run();
+                if let Some(broken) = report.broken {
+                    let history = Trial { history: true, ..trial }.run().history.join("\n");
+                    println!("{trial:?}\n{history}\n");
+                    failures.push(format!("{:?}, {:?}: {broken:?}", trial.work, trial.sleep));
+                }
+                if report.counts.sleeps == 0 {
+                    break;
+                }
+                sleeps += 1;
+            }
+            assert!(sleeps > 2, "only {sleeps} suspensions of {:?} with {meanwhile:?}", run.0);
+        }
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
 #[test]
 fn a_seed_gives_the_same_history_each_time() {
     for seed in 0..20 {
@@ -309,10 +356,11 @@ fn a_seed_gives_the_same_history_each_time() {
 fn every_mutation_is_found() {
     let wanted = std::env::var("QUORATE_SIM_MUTATION").unwrap_or_default();
     let sample = Suite::current().sample(4).map_while(|index| Mutation::ALL.get(index as usize));
+
     for mutation in sample.filter(|mutation| mutation.name().contains(&wanted)) {
         // One of the mutation's own invariants must be violated, whatever else it breaks.
         let is_found = |seed: &u64| {
-            let trial = Trial { mutation: Some(*mutation), work: mutation.work(), ..Trial::new(*seed) };
+            let trial = Trial::with_mutation(*mutation, *seed);
             trial.run().broken.is_some_and(|broken| mutation.found_by().contains(&broken.promise))
         };
         let found_before = FOUND_LATE.iter().filter(|(name, _)| *name == mutation.name()).map(|(_, seed)| *seed);

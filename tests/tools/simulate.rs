@@ -209,7 +209,7 @@ fn mutations(options: &Options) -> ExitCode {
     let mut all_found = true;
     for mutation in Mutation::ALL {
         let broken = (options.from..options.from + options.seeds).find_map(|seed| {
-            let report = Trial { mutation: Some(*mutation), work: mutation.work(), ..Trial::new(seed) }.run();
+            let report = Trial::with_mutation(*mutation, seed).run();
             report.broken.map(|broken| (seed, broken))
         });
         match broken {

@@ -37,5 +37,6 @@ pub(super) fn issue(dir: &Path) -> std::io::Result<TlsAccess> {
         cert_pem: Some(certificate),
         key_pem: Some(key),
         server_name: "localhost".to_owned(),
+        ..TlsAccess::default()
     })
 }

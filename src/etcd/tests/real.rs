@@ -305,6 +305,7 @@ async fn speaks_tls(version: &str, has_v3: bool) {
         key_pem: text("client.key"),
         server_name: "127.0.0.1".to_owned(),
         shown_pem: None,
+        clock: Default::default(),
     };
     let with = |tls| client(member.setup.client_port, Some(tls), Duration::from_secs(5));
     let good = with(access.clone());

@@ -30,6 +30,7 @@ impl Driver<'_> {
     ) -> Option<Entry> {
         if gates.is_empty() {
             self.must_observe_again = false;
+            self.observer.ready_at = None;
             return Some(gates_passed_entry(stage, step, &GateObservation::default(), None, Duration::ZERO));
         }
         let mut wait = match self.suspended_wait.take().filter(|(id, at, _)| *id == step.id && *at == stage) {
@@ -72,6 +73,10 @@ impl Driver<'_> {
                     });
                 })
                 .await;
+            if self.was_suspended() {
+                self.suspended_wait = Some((step.id, stage, wait));
+                return None;
+            }
             // The gates get their whole time again once the link is back.
             if observation.responding().next().is_none() && self.is_link_at_fault(step.id, stop).await {
                 return None;
@@ -91,7 +96,7 @@ impl Driver<'_> {
                 Verdict::Holds => {
                     self.link.excuses = 0;
                     if stage == GateStage::Before {
-                        self.ready_at = Some(observed_at);
+                        self.observer.ready_at = Some(observed_at);
                         self.must_observe_again = false;
                     }
                     return Some(gates_passed_entry(

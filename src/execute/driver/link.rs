@@ -1,4 +1,4 @@
-//! Waits out a lost link. What the controller could not see is unknown, so a failure during that time does not count.
+//! Waits out a lost link, and finds out what has happened during a suspension. What the controller could not see is unknown, so a failure during that time does not count.
 
 use std::time::Duration;
 
@@ -6,7 +6,9 @@ use super::{Driver, StopSignal, stop_requested};
 use crate::clock::millis;
 use crate::execute::interfaces::environment::LinkState;
 use crate::execute::interfaces::event::Event;
+use crate::journal::Effect;
 use crate::journal::Ending;
+use crate::plan::base::findings::names_with_verb;
 use crate::plan::model::StepId;
 use crate::units::Span;
 
@@ -33,49 +35,76 @@ pub(super) struct LinkWatch {
     pub lost_lock: Option<String>,
     /// The failures that were blamed on the link since the last success.
     pub excuses: u32,
+    /// The number of suspensions after which the locks have been checked.
+    pub suspensions: u32,
+    /// The run holds no lock any more, but no other run is known to have taken one.
+    pub is_forgotten: bool,
 }
 
 /// How a wait for the link has ended.
-enum LinkWait {
+pub(super) enum LinkWait {
     Regained,
     /// [`LinkWatch::ending`] is set.
-    GaveUp,
-    LockLost(String),
-    LockTaken(String),
+    Ended,
+    /// [`LinkWatch::lost_lock`] is set.
+    LockLost,
 }
 
 impl Driver<'_> {
+    /// Returns whether the controller has stood still since it last checked its locks.
+    pub(super) fn was_suspended(&self) -> bool {
+        self.world.clock.suspensions() != self.link.suspensions
+    }
+
+    /// Returns whether the run must not go on before it has asked the hosts for its locks.
+    pub(super) fn was_out_of_touch(&self) -> bool {
+        self.was_suspended() || self.world.observer.have_locks_lapsed()
+    }
+
     /// Checks the locks before an effect. Returns whether nothing has happened to them.
     pub(super) async fn has_kept_locks(&mut self, step: StepId, stop: &mut StopSignal) -> bool {
         if self.link.lost_lock.is_some() || self.world.observer.check_locks().await.is_ok() {
             return true;
         }
-        if let LinkWait::LockLost(reason) | LinkWait::LockTaken(reason) = self.await_link(step, stop).await {
-            self.link.lost_lock = Some(reason);
-        }
+        self.regain_locks(step, stop).await;
         false
     }
 
-    /// Call this before a failure is journaled. Returns whether the link may have caused it. If so, the link is back, or the run
-    /// has its ending.
+    /// Call this before a failure is journaled. Returns whether the link or a suspension may have caused it. If so, the link is
+    /// back, or the run has its ending.
     pub(super) async fn is_link_at_fault(&mut self, step: StepId, stop: &mut StopSignal) -> bool {
+        let was_suspended = self.was_suspended();
         let may_wait = self.link.lost_lock.is_none() && self.link.excuses < MAX_EXCUSES;
-        if !may_wait || self.world.observer.is_link_steady().await {
+        if !self.was_out_of_touch() && (!may_wait || self.world.observer.is_link_steady().await) {
             return false;
         }
-        self.link.excuses += 1;
-        match self.await_link(step, stop).await {
-            LinkWait::Regained | LinkWait::GaveUp => true,
-            LinkWait::LockLost(reason) => {
-                self.link.lost_lock = Some(reason);
-                false
-            }
-            // The other run may have changed the member, so this one must not roll it back.
-            LinkWait::LockTaken(reason) => {
-                self.link.ending = Some(self.engine.cut_off(step, reason));
-                true
-            }
+        self.link.excuses += u32::from(!was_suspended);
+        match self.regain_locks(step, stop).await {
+            LinkWait::Regained => may_wait || was_suspended,
+            LinkWait::Ended => true,
+            LinkWait::LockLost => was_suspended,
         }
+    }
+
+    /// Returns whether an effect is abandoned if the locks lapse. A transfer can starve the heartbeats of a slow link.
+    pub(super) fn needs_current_locks(&self, effect: &Effect) -> bool {
+        !effect.outlasts_suspension() && !effect.is_transfer() && self.link.excuses < MAX_EXCUSES
+    }
+
+    /// Takes the locks again, and ends the run if that fails or the cluster has been started meanwhile.
+    pub(super) async fn regain_locks(&mut self, step: StepId, stop: &mut StopSignal) -> LinkWait {
+        self.link.suspensions = self.world.clock.suspensions();
+        let wait = self.await_link(step, stop).await;
+        if self.link.ending.is_some() {
+            return wait;
+        }
+        let started = self.performer.running_among(&self.engine.members_kept_down()).await;
+        if started.is_empty() {
+            return wait;
+        }
+        let reason =
+            format!("{} started again while this run was out of touch", names_with_verb(&started, "was", "were"));
+        self.give_up(self.engine.overtaken(step, reason))
     }
 
     async fn await_link(&mut self, step: StepId, stop: &mut StopSignal) -> LinkWait {
@@ -111,8 +140,15 @@ impl Driver<'_> {
                     last_down = Some(self.world.clock.stopwatch());
                 }
                 LinkState::Partial(_) if last_down.is_some_and(|at| at.elapsed() < MAX_PARTIAL_WAIT) => {}
-                LinkState::Partial(reason) | LinkState::LockLost(reason) => return LinkWait::LockLost(reason),
-                LinkState::LockTaken(reason) => return LinkWait::LockTaken(reason),
+                LinkState::Partial(reason) | LinkState::LockLost(reason) => {
+                    self.link.lost_lock.get_or_insert(reason);
+                    return LinkWait::LockLost;
+                }
+                LinkState::AllLocksLost(reason) => {
+                    self.link.is_forgotten = true;
+                    return self.forfeit(step, reason);
+                }
+                LinkState::LockTaken(reason) => return self.forfeit(step, reason),
             }
             self.world.clock.sleep(RETRY_INTERVAL).await;
         }
@@ -131,8 +167,14 @@ impl Driver<'_> {
         self.world.clock.report_while(RETRY_INTERVAL, self.world.observer.restore_link(), report).await
     }
 
+    /// Another run may have changed any member, so this one neither finishes its step nor rolls it back.
+    fn forfeit(&mut self, step: StepId, reason: String) -> LinkWait {
+        self.link.lost_lock = Some(reason.clone());
+        self.give_up(self.engine.overtaken(step, reason))
+    }
+
     fn give_up(&mut self, ending: Ending) -> LinkWait {
         self.link.ending = Some(ending);
-        LinkWait::GaveUp
+        LinkWait::Ended
     }
 }

@@ -1,11 +1,13 @@
 //! The driver performs the engine's directives. It only journals the intent, acts, and journals the outcome.
 
+mod ending;
 mod gates;
 mod heartbeat;
 mod link;
 mod timer;
 
-use std::collections::BTreeMap;
+use std::future::poll_fn;
+use std::task::Poll;
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -19,7 +21,7 @@ use crate::execute::effects::stale_voters::{self, Cleared, NotCleared};
 use crate::execute::engine::{Directive, Engine};
 use crate::execute::gates::Judgement;
 use crate::execute::gates::observer::Observer;
-use crate::execute::gates::wait::{Wait, gates_failed_entry, is_stale};
+use crate::execute::gates::wait::{Wait, gates_failed_entry};
 use crate::execute::interfaces::environment::{
     AvailabilityProbe, Environment, Events, FinalStats, JournalWriter, TurnMoment,
 };
@@ -28,7 +30,7 @@ use crate::execute::interfaces::event::Event;
 use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
 use crate::plan::model::{Gate, Plan, Step, StepId};
 use crate::spec::hooks::HookPoint;
-use crate::units::{Problem, Span, fix, quorate};
+use crate::units::{Problem, fix, quorate};
 
 /// The interval between checks for a client stall while an effect runs.
 const STALL_POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -72,7 +74,7 @@ pub(crate) async fn drive(
         observer: Observer::new(world),
         performer: Performer::new(plan, world, id, &counted),
         clock: world.clock.stopwatch(),
-        ready_at: None,
+
         must_observe_again: false,
         log_cleared_for: None,
         unopposed: None,
@@ -80,7 +82,7 @@ pub(crate) async fn drive(
         stall_written: false,
         suspended_wait: None,
         terminated_at: None,
-        link: LinkWatch::default(),
+        link: LinkWatch { suspensions: world.clock.suspensions(), ..LinkWatch::default() },
         timer: TimerWatch::default(),
         activity: &activity,
         events,
@@ -114,8 +116,6 @@ struct Driver<'a> {
     performer: Performer<'a>,
     /// All times are measured from this instant.
     clock: Stopwatch<'a>,
-    /// When a step's preceding gates last passed, by the monotonic and the wall clock.
-    ready_at: Option<Stopwatch<'a>>,
     /// A hook has run since then, which may have done anything to the cluster, or a log was cleared.
     must_observe_again: bool,
     /// The last step whose member was shown to have a log that is safe to restart on.
@@ -135,33 +135,6 @@ struct Driver<'a> {
 }
 
 impl<'a> Driver<'a> {
-    /// Performs all steps, then the cleanup that belongs to no step.
-    async fn perform_and_clean_up(&mut self, stop: &mut StopSignal) -> Result<Ending, ExecuteError> {
-        let ending = self.perform_all(stop).await?;
-        if self.link.ending.is_none() && self.world.observer.is_link_silent() {
-            self.is_link_at_fault(StepId(0), stop).await;
-        }
-        if self.link.ending.is_some() {
-            return Ok(ending);
-        }
-        self.end_timer(&ending).await;
-        if matches!(ending, Ending::Succeeded | Ending::Held { .. }) && stop.borrow().is_none() {
-            tokio::select! {
-                biased;
-                () = stale_voters::clear_after_run(&self.performer, &mut self.observer) => {}
-                _ = stop_requested(stop) => {}
-            }
-        }
-        self.performer.begin_flush();
-        self.performer.finish_flush().await;
-        self.performer.clean_up().await;
-        self.performer.report_unexpected_log_lines().await;
-        if ending == Ending::Succeeded && !self.performer.plan.kind().ends_cluster() {
-            self.report_late_problems(stop).await?;
-        }
-        Ok(ending)
-    }
-
     /// Makes sure that the step's member does not restart on a log that can give it stale voters.
     async fn clear_log(&mut self, step: &Step, stop: &mut StopSignal, stop_known: bool) -> Result<(), ExecuteError> {
         let started = self.clock.elapsed();
@@ -187,42 +160,6 @@ impl<'a> Driver<'a> {
         }
     }
 
-    /// Reports stalls and unresponsive members that appeared after the last step. They need no rollback, but the user
-    /// must hear about them.
-    async fn report_late_problems(&mut self, stop: &mut StopSignal) -> Result<(), ExecuteError> {
-        if let Some((_, longest, limit)) = self.watcher.stalled()
-            && !self.stall_written
-        {
-            self.performer.notice(format!(
-                "no member responded for {} ms after the last step, while the disks were busy; the spec allows {} \
-                 (rollout.slo.max_stall)",
-                millis(longest),
-                Span::from_millis(millis(limit))
-            ));
-        }
-        let observations = self.observer.observation(&[], false).await.members;
-        let plan = self.performer.plan;
-        let mut members = BTreeMap::new();
-        for (member, observed) in observations {
-            let is_absent = plan.declared.absent.iter().any(|absent| absent.name == member);
-            let was_responding = plan.basis.members.get(&member).is_some_and(|was| was.server_version.is_some());
-            // A backup is not expected to start members that were already down, and an installation starts none.
-            if is_absent
-                || (plan.kind().only_reads() && !was_responding)
-                || plan.kind == crate::plan::model::Kind::Install
-            {
-                continue;
-            }
-            if let Some(why) = observed.why() {
-                members.insert(member, why.to_owned());
-            }
-        }
-        if members.is_empty() || self.is_link_at_fault(StepId(0), stop).await {
-            return Ok(());
-        }
-        self.write(Entry::FellSilent { members })
-    }
-
     async fn perform_all(&mut self, stop: &mut StopSignal) -> Result<Ending, ExecuteError> {
         let mut stop_written = false;
         let mut lock_lost = false;
@@ -236,10 +173,23 @@ impl<'a> Driver<'a> {
                 self.write(Entry::StopRequested { signal })?;
                 stop_written = true;
             }
+            if !lock_lost && let Some(reason) = self.link.lost_lock.clone() {
+                lock_lost = true;
+                self.write(Entry::LockLost { reason })?;
+            }
             if let Some(ending) = &self.link.ending {
                 return Ok(ending.clone());
             }
-            match self.engine.directive() {
+            let directive = self.engine.directive();
+            if self.was_out_of_touch() {
+                let step = match &directive {
+                    Directive::Await { step, .. } | Directive::Perform { step, .. } => step.id,
+                    Directive::End(_) => StepId(0),
+                };
+                self.regain_locks(step, stop).await;
+                continue;
+            }
+            match directive {
                 Directive::End(ending) => return Ok(ending),
                 Directive::Await { stage: GateStage::After, .. }
                     if self.suspended_wait.is_some() && self.is_grace_over() =>
@@ -272,13 +222,8 @@ impl<'a> Driver<'a> {
                     if !self.has_kept_locks(step.id, stop).await {
                         continue;
                     }
-                    if !lock_lost && let Some(reason) = self.link.lost_lock.clone() {
-                        lock_lost = true;
-                        self.write(Entry::LockLost { reason })?;
-                        continue;
-                    }
                     self.check_timer(step, &effect, stop).await;
-                    if self.link.ending.is_some() {
+                    if self.link.ending.is_some() || self.link.lost_lock.is_some() != lock_lost {
                         continue;
                     }
                     if self.timer.must_repeat_step {
@@ -336,9 +281,16 @@ impl<'a> Driver<'a> {
                         Err(_) if self.is_link_at_fault(step.id, stop).await => continue,
                         written => written?,
                     }
+                    // Writing the intent can take any time.
+                    if self.was_out_of_touch() {
+                        continue;
+                    }
                     self.note_effect(&effect);
                     let started = self.world.clock.stopwatch();
-                    let result = self.perform(step, &effect, stop, &mut stop_written).await;
+                    let Some(result) = self.perform(step, &effect, stop, &mut stop_written).await else {
+                        self.is_link_at_fault(step.id, stop).await;
+                        continue;
+                    };
                     let took_ms = millis(started.elapsed());
                     if matches!(result, EffectResult::Failed { .. } | EffectResult::Refused { .. }) {
                         self.timer.is_in_doubt = true;
@@ -356,16 +308,20 @@ impl<'a> Driver<'a> {
 
     /// Performs one effect to completion. An effect may take minutes, so stop requests and client stalls are journaled
     /// as soon as they occur.
+    ///
+    /// Returns `None` if the effect was abandoned, because what it has observed or its locks may be outdated.
     async fn perform(
         &mut self,
         step: &Step,
         effect: &Effect,
         stop: &mut StopSignal,
         stop_written: &mut bool,
-    ) -> EffectResult {
+    ) -> Option<EffectResult> {
         let logs = self.performer.watch_logs().await;
         let heartbeat = Heartbeat { world: self.world, events: self.events, activity: self.activity, step: step.id };
         let is_wait = AwaitedMember::of(effect, self.world).is_some() && self.engine.may_end_a_wait();
+        let needs_locks = self.needs_current_locks(effect);
+        let suspensions = self.link.suspensions;
         let Self {
             world,
             performer,
@@ -379,7 +335,15 @@ impl<'a> Driver<'a> {
             clock,
             ..
         } = self;
-        let mut performing = std::pin::pin!(performer.perform(step, effect, observer));
+        let mut unguarded = std::pin::pin!(performer.perform(step, effect, observer));
+        // The check precedes every poll, so an effect that wakes up sends no further request to etcd, Kubernetes or a store.
+        let mut performing = poll_fn(|context| {
+            let was_suspended = world.clock.suspensions() != suspensions && !effect.outlasts_suspension();
+            if was_suspended || (needs_locks && world.observer.have_locks_lapsed()) {
+                return Poll::Ready(None);
+            }
+            unguarded.as_mut().poll(context).map(Some)
+        });
         let mut hopeless = std::pin::pin!(heartbeat.run(effect, logs));
         // The member is launched first, however long ago the signal came.
         let started = clock.elapsed();
@@ -391,8 +355,8 @@ impl<'a> Driver<'a> {
                 result = &mut performing => return result,
                 signal = stop_requested(stop), if !*stop_written => Entry::StopRequested { signal },
                 entry = until_stalled(&**watcher, world.clock), if !*stall_written => entry,
-                failure = &mut hopeless => return failure,
-                () = sleep_if_some(world.clock, grace_left) => return EffectResult::LeftOff,
+                failure = &mut hopeless => return Some(failure),
+                () = sleep_if_some(world.clock, grace_left) => return Some(EffectResult::LeftOff),
             };
             // If the journal cannot be written now, finish the effect first and report the error afterwards.
             let Ok(line) = journal.append(entry) else { return performing.await };
@@ -408,7 +372,7 @@ impl<'a> Driver<'a> {
             engine.record(&line.entry);
             events(Event::Journal(line));
             if effect.can_be_abandoned() || (is_ctrl_c && effect.is_transfer()) {
-                return EffectResult::LeftOff;
+                return Some(EffectResult::LeftOff);
             }
         }
     }
@@ -477,8 +441,7 @@ impl<'a> Driver<'a> {
     /// Returns whether the current member is about to be stopped on an outdated observation, which happens if the
     /// controller was suspended, and after a hook.
     fn observation_is_stale(&self) -> bool {
-        let is_old = |at: Stopwatch<'_>| is_stale(at.elapsed(), at.wall_elapsed().unwrap_or_default());
-        self.engine.is_before_a_stop() && (self.must_observe_again || self.ready_at.is_some_and(is_old))
+        self.engine.is_before_a_stop() && (self.must_observe_again || self.observer.is_readiness_outdated())
     }
 
     fn write(&mut self, entry: Entry) -> Result<(), ExecuteError> {

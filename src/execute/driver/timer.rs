@@ -39,14 +39,14 @@ impl Driver<'_> {
 
     /// Checks the timer if it may have expired. Its fence would refuse a script, but not a hook on the controller.
     pub(super) async fn check_timer(&mut self, step: &Step, effect: &Effect, stop: &mut StopSignal) {
-        let is_long_ago = |at: Stopwatch<'_>| at.elapsed().max(at.wall_elapsed().unwrap_or_default()) > TIMER_DELAY / 2;
+        let is_long_ago = |at: Stopwatch<'_>| at.age() > TIMER_DELAY / 2;
         let may_have_expired = self.timer.is_in_doubt || self.timer.latest.is_some_and(|(_, at)| is_long_ago(at));
         let is_stop_repeated = phase_before(effect) == TurnPhase::Stopping
             && self.timer.latest.is_some_and(|(phase, _)| phase == TurnPhase::Stopping);
         // Without a timer, nothing starts a member that has stopped after all, so the gates of its stop cannot pass again.
         if is_stop_repeated && self.performer.timed_member().is_none() && self.performer.is_member_stopped(step).await {
             self.must_observe_again = false;
-            self.ready_at = None;
+            self.observer.ready_at = None;
         }
         while may_have_expired && self.performer.timed_member().is_some() && self.link.ending.is_none() {
             match self.performer.check_timer(step, phase_before(effect), &mut self.observer).await {

@@ -31,7 +31,9 @@ pub(super) async fn perform(
         (Some(MoveOperation::SwitchPaths), _) => moving.switch(turn).await,
         (Some(MoveOperation::StartAtTarget), _) => moving.start(turn, observer).await,
         // The disk that the member leaves may be full.
-        (None, Operation::Stop { timeout }) => stop_member(performer, turn, *timeout, Room::Whatever, observer).await,
+        (None, Operation::Stop { timeout }) => {
+            stop_member(performer, step, turn, *timeout, Room::Whatever, observer).await
+        }
         (None, _) => performer.operate(step, turn, operation, observer).await,
     }
 }

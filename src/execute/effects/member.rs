@@ -229,6 +229,7 @@ async fn disarm_scripts_of_all(performer: &Performer<'_>) -> Result<(), ExecuteE
 /// Stops a member with SIGTERM, after closing quorate's own connections to it.
 pub(in crate::execute) async fn stop_member(
     performer: &mut Performer<'_>,
+    step: &Step,
     action: &MemberAction,
     timeout: Span,
     room: Room,
@@ -252,6 +253,9 @@ pub(in crate::execute) async fn stop_member(
         disarm_scripts_of_all(performer).await?;
     }
     restart_timer::arm_for_turn(performer, action).await?;
+    if let Some(refused) = observer.confirm_readiness(&step.before).await {
+        return Ok(refused);
+    }
     let away = member.disconnect().await;
     observer.forget(&action.member);
     performer.stopped_at.insert(action.member.clone(), performer.timestamp());

@@ -183,7 +183,10 @@ impl<'a> Performer<'a> {
                     self.hand_over(member, *how, observer).await
                 }
                 Effect::Operate { member, operation } => self.work_on_host(step, member, operation, observer).await,
-                _ => defrag::defragment(self, step, action, observer).await,
+                _ => match observer.confirm_readiness(&step.before).await {
+                    Some(refused) => Ok(refused),
+                    None => defrag::defragment(self, step, action, observer).await,
+                },
             },
             Work::DisarmNoSpace(quotas) => defrag::disarm(self, step, quotas).await,
             Work::Certificates(action) => {
@@ -347,7 +350,7 @@ impl<'a> Performer<'a> {
             Operation::HandOver { how } => self.hand_over(&action.member, *how, observer).await,
             Operation::Stop { timeout } => {
                 let room = rollback_point::room_at_stop(self, action);
-                member::stop_member(self, action, *timeout, room, observer).await
+                member::stop_member(self, step, action, *timeout, room, observer).await
             }
             Operation::CopyDataDir { size, .. } => rollback_point::take(self, step.id, action, *size, observer).await,
             Operation::SwapBinary => member::swap(self, action, observer).await,

@@ -8,7 +8,9 @@ use crate::host::HostError;
 use crate::plan::model::{Action, MemberAction, Operation, Step};
 use crate::runtime::restart_timer::{TIMER_DELAY, TimerOrder, TimerRequest, TimerState};
 use crate::runtime::{Digest, MemberNow, RuntimeError};
+use crate::units::MemberName;
 use crate::units::{Hinted, Sha256, Span};
+use futures_util::future::join_all;
 
 /// Arms the timer for the stop with which a member's turn begins.
 pub(super) async fn arm_for_turn(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
@@ -147,6 +149,15 @@ impl<'a> Performer<'a> {
     pub(in crate::execute) async fn is_member_stopped(&self, step: &Step) -> bool {
         let Some(Ok(member)) = step.action.disrupts().map(|name| self.world.member(name)) else { return false };
         matches!(member.runtime.is_running(Digest::Skip).await, Ok(MemberNow::Stopped))
+    }
+
+    /// Returns those of `members` that are known to run.
+    pub(in crate::execute) async fn running_among(&self, members: &[&MemberName]) -> Vec<MemberName> {
+        let each = members.iter().map(async |&name| {
+            let now = self.world.member(name).ok()?.runtime.is_running(Digest::Skip).await.ok()?;
+            matches!(now, MemberNow::Running(_)).then(|| name.clone())
+        });
+        join_all(each).await.into_iter().flatten().collect()
     }
 
     /// Discards what the first attempt at a step has made of the member's data, which has changed since.

@@ -47,7 +47,7 @@ impl<'a> EarlyBackup<'a> {
 
     /// A restore discards the writes that are made meanwhile in any case, and should not wait for a second backup.
     fn if_fresh(self, plan: &Plan) -> Option<VerifiedBackup> {
-        (plan.kind().restores() || self.age.wall_elapsed()? <= MAX_EARLY_AGE).then_some(self.backup)
+        (plan.kind().restores() || self.age.age() <= MAX_EARLY_AGE).then_some(self.backup)
     }
 }
 

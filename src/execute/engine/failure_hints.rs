@@ -84,6 +84,17 @@ impl Engine<'_> {
         Ending::failure(self.plan.step(step).map(|step| step.id), reason, None, vec![again])
     }
 
+    /// Returns how a run ends whose cluster may have been changed by others. Its plan rests on what is past, so repeating its
+    /// command could undo their work.
+    pub(in crate::execute) fn overtaken(&self, step: StepId, reason: String) -> Ending {
+        let check = fix!(
+            "the cluster may have changed since this run was planned. Run ",
+            quorate!("status"),
+            " to see what it needs now"
+        );
+        Ending::failure(self.plan.step(step).map(|step| step.id), reason, None, vec![check])
+    }
+
     pub(super) fn command(&self) -> Invocation {
         Invocation::new(self.plan.finished_by())
     }

@@ -3,6 +3,7 @@
 
 mod failure_hints;
 mod hooks;
+mod kept_down;
 mod manual_recovery;
 
 use std::collections::BTreeSet;

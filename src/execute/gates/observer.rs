@@ -11,6 +11,7 @@ use crate::clock::Stopwatch;
 use crate::execute::gates::{GateObservation, judge, votes};
 use crate::execute::interfaces::environment::{Environment, MemberHandle};
 use crate::facts::inventory::{Alarm, Observed};
+use crate::journal::EffectResult;
 use crate::observe::QuickOptions;
 use crate::plan::model::Gate;
 use crate::runtime::{Digest, MemberNow, Started};
@@ -26,8 +27,10 @@ const PROCESS_POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// An observation can be reused for this long after its last response. A network response could be that old anyway.
 const MAX_REUSE_AGE: Duration = Duration::from_millis(150);
 
-/// When the last observation was taken, by both clocks, because the monotonic clock stops while the controller is
-/// suspended.
+/// How long the observation before a stop stays valid. After that, the gates are checked again.
+const MAX_READINESS_AGE: Duration = Duration::from_secs(30);
+
+/// When the last observation was taken.
 struct ObservationTime<'a> {
     started: Stopwatch<'a>,
     ended: Stopwatch<'a>,
@@ -38,10 +41,7 @@ impl ObservationTime<'_> {
     /// Returns whether the observation can be reused. If it took longer than its timeout, the controller was suspended
     /// during it.
     fn is_fresh(&self) -> bool {
-        let younger = |at: Stopwatch<'_>, max_age: Duration| {
-            at.elapsed() < max_age && at.wall_elapsed().is_some_and(|age| age < max_age)
-        };
-        younger(self.ended, MAX_REUSE_AGE) && younger(self.started, OBSERVATION_TIMEOUT + MAX_REUSE_AGE)
+        self.ended.age() < MAX_REUSE_AGE && self.started.age() < OBSERVATION_TIMEOUT + MAX_REUSE_AGE
     }
 }
 
@@ -73,6 +73,8 @@ pub struct Observer<'a> {
     last: GateObservation,
     /// `None` if an effect has happened since the last observation.
     observed_at: Option<ObservationTime<'a>>,
+    /// When the observation began on which the gates before the current step have passed.
+    pub ready_at: Option<Stopwatch<'a>>,
 }
 
 impl<'a> Observer<'a> {
@@ -87,6 +89,7 @@ impl<'a> Observer<'a> {
             pending_host: PendingHost::default(),
             last: GateObservation::default(),
             observed_at: None,
+            ready_at: None,
         }
     }
 
@@ -106,6 +109,21 @@ impl<'a> Observer<'a> {
         let mut observation = self.fresh(true).await;
         self.count_votes(gates, &mut observation).await;
         observation
+    }
+
+    pub fn is_readiness_outdated(&self) -> bool {
+        self.ready_at.is_some_and(|at| at.age() > MAX_READINESS_AGE)
+    }
+
+    /// Call this right before a member is disrupted, because its preparation may have been slow. Returns a refusal if the gates
+    /// no longer pass.
+    pub async fn confirm_readiness(&mut self, gates: &[Gate]) -> Option<EffectResult> {
+        if !self.is_readiness_outdated() {
+            return None;
+        }
+        let judgement = judge(gates, &self.observation(gates, true).await, Duration::MAX);
+        let reason = format!("no longer ready for the step: {}", judgement.waiting.join("; "));
+        (!judgement.passes()).then(|| EffectResult::refusal(reason, Vec::new()))
     }
 
     /// Counting votes takes further requests, so it is done only once the gates would otherwise pass.

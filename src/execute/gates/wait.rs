@@ -22,7 +22,7 @@ const MIN_HEALTH_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_HEALTH_INTERVAL: Duration = Duration::from_secs(1);
 
 /// An observation of responsive hosts takes less time than this.
-const MAX_OBSERVATION_TIME: Duration = Duration::from_secs(10);
+const MAX_OBSERVATION_TIME: Duration = crate::clock::MIN_SUSPENSION;
 
 /// The number of consecutive observations in which a process must be dead before a wait fails.
 const MAX_HOPELESS_POLLS: u32 = 2;
@@ -289,14 +289,4 @@ pub fn gates_failed_entry(stage: GateStage, step: StepId, judgement: Judgement, 
         cluster_version: judgement.cluster_version,
         waited_ms: millis(waited),
     }
-}
-
-/// How long the observation before a stop stays valid. After that, the gates are checked again. The controller may be
-/// paused between the two, for example if a laptop is closed or the process is suspended.
-pub const MAX_OBSERVATION_AGE: Duration = Duration::from_secs(30);
-
-/// Returns whether an observation is too old to stop a member on. The monotonic clock stops while the machine sleeps,
-/// and the wall clock may jump, so the larger age is used.
-pub fn is_stale(by_clock: Duration, by_wall_clock: Duration) -> bool {
-    by_clock.max(by_wall_clock) > MAX_OBSERVATION_AGE
 }

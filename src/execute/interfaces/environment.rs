@@ -144,6 +144,9 @@ pub(crate) trait Observer: Send + Sync {
     async fn broken_links(&self, members: &[(&MemberName, &EtcdFacts)]) -> Vec<[MemberName; 2]>;
     /// Fails with the reason if the run has lost a host lock.
     async fn check_locks(&self) -> Result<(), String>;
+    /// Returns whether another run may hold the locks by now, without asking any host.
+    fn have_locks_lapsed(&self) -> bool;
+
     /// Returns whether every locked host responds promptly.
     async fn is_link_steady(&self) -> bool;
     /// Returns whether no host has responded lately, without asking any.
@@ -161,8 +164,10 @@ pub(crate) enum LinkState {
     Down(String),
     /// Some hosts respond, and others do not.
     Partial(String),
-    /// A host responds, but no longer knows this run.
+    /// A host responds, but no longer knows this run. The locks on other hosts still keep other runs away.
     LockLost(String),
+    /// No host that responds knows this run, so another may have come and gone.
+    AllLocksLost(String),
     /// Another run holds a lock, or has held it meanwhile.
     LockTaken(String),
 }

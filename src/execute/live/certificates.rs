@@ -14,7 +14,7 @@ use crate::observe::tls_files;
 use crate::pki::{Authority, Certificate, to_pem};
 use crate::plan::model::{CertificateAction, CertificateChange, CertificateFile, Certification, CreateAction};
 use crate::runtime::{PemTarget, read_certificates, write_certificates, write_key};
-use crate::units::{MemberName, Timestamp};
+use crate::units::MemberName;
 
 /// How often a port that does not complete a handshake is tried, and the pause between the attempts.
 const MAX_HANDSHAKES: u32 = 5;
@@ -30,7 +30,7 @@ impl Certificates for World {
             let target = PemTarget { path: &file.path, run, account: None };
             let side = self.side_of(action, file)?;
             let authority = side.authority(authorities);
-            let identity = side.identity(authorities, client.tls(), Timestamp::now());
+            let identity = side.identity(authorities, client.tls(), authority.clock.now());
             match action.change {
                 CertificateChange::Trust => {
                     write_certificates(host, target, &to_pem(&self.bundle(authority, file).await?)).await?;

@@ -15,7 +15,7 @@ use crate::plan::model::{
     Action, CertificateChange, CertificateFile, Certification, CreateAction, MembershipChange, Plan,
 };
 use crate::runtime::{layout, read_key};
-use crate::units::{MemberName, Timestamp, absolute};
+use crate::units::{MemberName, absolute};
 
 /// Local tools and etcd's own gRPC gateway connect by these.
 const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
@@ -273,7 +273,7 @@ async fn renew(
             let request = SigningRequest::renewal(old, key, hosts)?;
             Ok(sign(authority, &request).await?.certificate)
         }
-        _ => authority.renew(old, hosts, Timestamp::now()),
+        _ => authority.renew(old, hosts, authority.clock.now()),
     }
 }
 

@@ -1,6 +1,7 @@
 //! A run's host locks, which are checked before each effect.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::sync::Mutex;
@@ -17,27 +18,31 @@ const MIN_SILENCE: Duration = Duration::from_secs(12);
 
 /// One lock for each host and path. All are released when the last clone is dropped.
 #[derive(Debug, Clone, Default)]
-pub struct Locks(Arc<Vec<Mutex<HostLock>>>);
+pub struct Locks {
+    all: Arc<Vec<Mutex<HostLock>>>,
+    /// An attempt to take them again has failed for good.
+    are_forfeited: Arc<AtomicBool>,
+}
 
 impl Locks {
     pub fn new(locks: Vec<HostLock>) -> Self {
-        Self(Arc::new(locks.into_iter().map(Mutex::new).collect()))
+        Self { all: Arc::new(locks.into_iter().map(Mutex::new).collect()), are_forfeited: Arc::default() }
     }
 
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.all.is_empty()
     }
 
     /// Releases the locks on the other hosts. It must be called before the locks are shared.
     pub(crate) fn keep_hosts(&mut self, is_kept: impl Fn(&str) -> bool) {
-        if let Some(locks) = Arc::get_mut(&mut self.0) {
+        if let Some(locks) = Arc::get_mut(&mut self.all) {
             locks.retain_mut(|lock| is_kept(lock.get_mut().host()));
         }
     }
 
     /// Takes the locks of a rebooted host again. The locks on the other hosts have kept other runs away meanwhile.
     pub(crate) async fn take_again(&self, host: &Host) -> Result<(), LockError> {
-        for lock in self.0.iter() {
+        for lock in self.all.iter() {
             let mut lock = lock.lock().await;
             if lock.host() == host.label()
                 && let Some(request) = lock.request()
@@ -50,7 +55,7 @@ impl Locks {
 
     /// Checks that all locks are held. The error says which one was lost, and why.
     pub async fn check(&self) -> Result<(), String> {
-        let checks = self.0.iter().map(async |lock| {
+        let checks = self.all.iter().map(async |lock| {
             let lock = lock.lock().await;
             lock.check().await.map_err(|why| describe_loss(&lock, &why))
         });
@@ -58,7 +63,7 @@ impl Locks {
     }
 
     pub(super) async fn are_steady(&self) -> bool {
-        let echoes = self.0.iter().map(async |lock| {
+        let echoes = self.all.iter().map(async |lock| {
             let pulse = lock.lock().await.pulse();
             matches!(tokio::time::timeout(MAX_STEADY_DELAY, pulse.echo()).await, Ok(Ok(())))
         });
@@ -70,12 +75,35 @@ impl Locks {
         let is_silent = |lock: &Mutex<HostLock>| {
             lock.try_lock().is_ok_and(|lock| lock.pulse().age().is_none_or(|age| age > MIN_SILENCE))
         };
-        !self.is_empty() && self.0.iter().all(is_silent)
+        !self.is_empty() && self.all.iter().all(is_silent)
+    }
+
+    /// Returns whether the run can no longer act on its hosts, nor trust what it sees there.
+    pub(crate) fn are_lost(&self) -> bool {
+        self.are_forfeited.load(Ordering::Relaxed) || self.are_silent()
+    }
+
+    /// Returns whether another run has taken a lock, or may have taken all. Holding any one keeps other runs away.
+    pub(super) fn have_lapsed(&self) -> bool {
+        let is = |lock: &Mutex<HostLock>, test: fn(&HostLock) -> bool| lock.try_lock().is_ok_and(|lock| test(&lock));
+        self.all.iter().any(|lock| is(lock, HostLock::is_taken))
+            || (!self.is_empty() && self.all.iter().all(|lock| is(lock, HostLock::has_lapsed)))
+    }
+
+    /// Takes expired locks again. Fails with the reason if another run may have held them meanwhile.
+    pub(crate) async fn require_not_overtaken(&self) -> Result<(), String> {
+        if self.check().await.is_ok() {
+            return Ok(());
+        }
+        match self.restore().await {
+            LinkState::AllLocksLost(why) | LinkState::LockTaken(why) => Err(why),
+            LinkState::Up | LinkState::Down(_) | LinkState::Partial(_) | LinkState::LockLost(_) => Ok(()),
+        }
     }
 
     /// Returns the heartbeats that use the same link as a host. A Lease stands for all pods.
     pub(super) async fn pulse_of(&self, host: &Host) -> Option<LockPulse> {
-        for lock in self.0.iter() {
+        for lock in self.all.iter() {
             // Taking a lock again can hold it for long, so only the one that may be this host's is awaited.
             let is_other = lock.try_lock().is_ok_and(|lock| lock.request().is_some() && lock.host() != host.label());
             if is_other {
@@ -91,7 +119,7 @@ impl Locks {
 
     /// Returns whether an earlier run had left a restart timer on the host when it was locked.
     pub(crate) async fn found_timer_on(&self, host: &Host) -> bool {
-        for lock in self.0.iter() {
+        for lock in self.all.iter() {
             let lock = lock.lock().await;
             if lock.host() == host.label() && lock.found_timer() {
                 return true;
@@ -101,7 +129,7 @@ impl Locks {
     }
 
     pub(super) async fn restore(&self) -> LinkState {
-        let attempts = self.0.iter().map(async |lock| {
+        let attempts = self.all.iter().map(async |lock| {
             let mut lock = lock.lock().await;
             match lock.restore().await {
                 Relocked::Held => LinkState::Up,
@@ -110,13 +138,17 @@ impl Locks {
                 Relocked::Taken(why) => LinkState::LockTaken(describe_loss(&lock, &why)),
             }
         });
-        combined(join_all(attempts).await)
+        let state = combined(join_all(attempts).await);
+        if matches!(state, LinkState::AllLocksLost(_) | LinkState::LockTaken(_)) {
+            self.are_forfeited.store(true, Ordering::Relaxed);
+        }
+        state
     }
 
     /// Releases the locks and waits for the hosts to confirm. If another clone still exists, they are released when it
     /// is dropped.
     pub async fn release(self) {
-        let Ok(locks) = Arc::try_unwrap(self.0) else { return };
+        let Ok(locks) = Arc::try_unwrap(self.all) else { return };
         join_all(locks.into_iter().map(|lock| lock.into_inner().release())).await;
     }
 }
@@ -128,15 +160,17 @@ fn describe_loss(lock: &HostLock, why: &str) -> String {
 /// Returns the state of the whole link from that of each host.
 fn combined(hosts: Vec<LinkState>) -> LinkState {
     let any_responds = hosts.iter().any(|state| !matches!(state, LinkState::Down(_)));
+    let any_is_held = hosts.contains(&LinkState::Up);
     let gravity = |state: &LinkState| match state {
         LinkState::Up => 0,
         LinkState::Down(_) | LinkState::Partial(_) => 1,
-        LinkState::LockLost(_) => 2,
+        LinkState::LockLost(_) | LinkState::AllLocksLost(_) => 2,
         LinkState::LockTaken(_) => 3,
     };
     // Of equally grave states, the first host's is kept.
     match hosts.into_iter().rev().max_by_key(gravity) {
         Some(LinkState::Down(why)) if any_responds => LinkState::Partial(format!("lost the lock on {why}")),
+        Some(LinkState::LockLost(why)) if !any_is_held => LinkState::AllLocksLost(why),
         Some(gravest) => gravest,
         None => LinkState::Up,
     }

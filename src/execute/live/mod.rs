@@ -192,6 +192,10 @@ impl Observer for World {
         self.locks.check().await
     }
 
+    fn have_locks_lapsed(&self) -> bool {
+        self.locks.have_lapsed()
+    }
+
     async fn is_link_steady(&self) -> bool {
         self.locks.are_steady().await
     }

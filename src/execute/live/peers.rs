@@ -39,6 +39,7 @@ pub(super) async fn connect(world: &World, from: &MemberName, url: &str) -> Resu
             key_pem: Some(read_key(host, &key).await?),
             shown_pem: None,
             server_name: address.to_owned(),
+            clock: host.clock(),
         });
     }
     let host = host.clone();

@@ -10,6 +10,7 @@ use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::live::world::World;
 use crate::facts::boot::BootObstacle;
 use crate::host::Host;
+use crate::host::HostError;
 use crate::journal::{Detail, EffectResult, FailureCause};
 use crate::plan::model::{Neighbor, Reboot};
 use crate::runtime::{RuntimeError, boot};
@@ -65,7 +66,9 @@ async fn request(host: &Host, boot_id: &str) -> Result<Option<BootObstacle>, Run
         match boot::request_reboot(host, boot_id).await {
             Ok(Some(_)) if wait.pause().await => {}
             Ok(obstacle) => return Ok(obstacle),
-            Err(refusal @ RuntimeError::Refused { .. }) => return Err(refusal),
+            Err(refusal @ (RuntimeError::Refused { .. } | RuntimeError::Host(HostError::Overtaken { .. }))) => {
+                return Err(refusal);
+            }
             Err(_) => return Ok(None),
         }
     }

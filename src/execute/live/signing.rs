@@ -7,7 +7,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 
 use crate::pki::{Authority, Certificate, KeyAndCertificate, PkiError, SigningRequest};
 use crate::units::host_text::hide_secrets;
-use crate::units::{Timestamp, one_line};
+use crate::units::one_line;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// How many characters a long message keeps of its start, and of its end.
@@ -17,7 +17,7 @@ const MAX_OUTPUT_BYTES: u64 = 1024 * 1024;
 
 pub(crate) async fn sign(authority: &Authority, request: &SigningRequest) -> Result<KeyAndCertificate, PkiError> {
     let Some([program, args @ ..]) = authority.sign_command() else {
-        return authority.sign_request(request, Timestamp::now());
+        return authority.sign_request(request, authority.clock.now());
     };
     let mut command = tokio::process::Command::new(program);
     command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
@@ -37,7 +37,7 @@ pub(crate) async fn sign(authority: &Authority, request: &SigningRequest) -> Res
         Ok(Ok(output)) if output.status.success() => {
             let answer = String::from_utf8_lossy(&output.stdout);
             if !Certificate::all_in(&answer).is_empty() {
-                return request.accept(&answer, authority, Timestamp::now());
+                return request.accept(&answer, authority, authority.clock.now());
             }
             // A pipeline, or curl without --fail, exits with 0 although the CA has refused.
             format!("has printed no valid PEM certificate: {}", message_of(&output))

@@ -11,6 +11,8 @@ use crate::units::{Bytes, MemberName, Span};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Vitals {
+    /// How far its clock is ahead of the controller's. `None` if it was not read.
+    pub clock_seconds_ahead: Option<i64>,
     /// The attempts of this host to connect to the members on other hosts.
     pub dials: Vec<Dial>,
     /// The addresses that the host no longer has, but from which it still has peer connections. Only looked up while a member

@@ -912,9 +912,9 @@ catalogue! {
         "Deleted users, old passwords and revoked permissions would work again, and authentication may be off.",
         "Repeat the later changes right afterwards, or declare the users in an `auth` block.";
     BackupUnproved: "backup-unproved", plan Decision,
-        "Nothing proves who wrote the files that a rebuild installs, or a backup is plain although the spec encrypts.",
-        "Whoever can write to the store could replace the data, or have a program run as root.",
-        "Make sure that you trust all who can write to the store. -allow-unsigned also accepts this.";
+        "The files that a rebuild installs are not signed, or a backup is plain although the spec encrypts.",
+        "Any account that can write to the store could replace the data, or have a program run as root.",
+        "Make sure that you trust every account that can write to the store. -allow-unsigned also accepts this.";
     BackupBeforeRestore: "backup-before-restore", plan Refusal,
         "A cluster that has a quorum is backed up before a restore replaces its data.",
         "The wrong backup may have been chosen, and then this one has the only copy of the later writes.",
@@ -966,7 +966,7 @@ catalogue! {
         ["After they have started, run ", quorate!("plan"), " to see what is refused."];
     GoesBack: "goes-back", plan Refusal,
         harmless "These options open no access and cut off no client. Otherwise it is the decision `tls-goes-back`.",
-        "A way back keeps today's addresses, certificates and paths, and leaves each member with options that its version accepts.",
+        "A rollback or restore keeps today's addresses, certificates and paths, and leaves each member with options that its version accepts.",
         "Today's clients depend on them, and trust that was withdrawn must not return.",
         ["Remove an option that the older version lacks. If options have gone back with an unfinished upgrade, run ", quorate!("apply"), " afterwards."];
     StartTimeout: "start-timeout", plan Refusal,
@@ -974,7 +974,7 @@ catalogue! {
         "It would otherwise kill the members at every start, after their data has been replaced.",
         ["Set TimeoutStartSec=0 in the member's unit."];
     ClientsComeThrough: "clients-come-through", plan Warning,
-        harmless "These changes concern few clients, and the old release can be put back without a loss. A likely \
+        harmless "These changes concern few clients, and a rollback to the old release loses nothing. A likely \
          lockout is the decision `clients-locked-out`.",
         "A plan names each change of its releases that can lock out a client.",
         "The health gates pass while a client is locked out, and even a patch release can do that.",
@@ -1358,11 +1358,12 @@ catalogue! {
         "Each member applies fewer than five requests slowly during the sample.",
         "A member applies one write at a time, so a slow one delays all that follow.",
         "Find the requests under \"took too long\" in the log. Page large reads, or add CPU.";
-    Clocks: "clocks", doctor Warning,
-        "The hosts' clocks are within 1 s of each other.",
-        "etcd warns of a larger difference, and the members' logs can no longer be compared.",
-        "Synchronize the hosts' clocks, as with NTP.";
-    Growth: "growth", doctor Warning,
+    Clocks: "clocks", plan Warning, drift Warning Undeclared, doctor Warning,
+        harmless "Certificates are issued for the hosts' clocks, and revisions order the backups.",
+        "The clocks of the hosts and of the machine that runs quorate agree within a minute. `doctor` expects 1 s among the hosts.",
+        "A host with a wrong clock may reject valid certificates, etcd warns of it, and logs can no longer be compared.",
+        "Synchronize the clocks, as with NTP.";
+Growth: "growth", doctor Warning,
         "At its current rate, the database does not reach its quota within four hours.",
         "At its quota, the cluster rejects writes.",
         "Compact the history. If the live keys grow, raise quota-backend-bytes in `settings`.";

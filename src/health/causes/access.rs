@@ -12,7 +12,12 @@ use crate::spec::capabilities::MemberAccess;
 pub(super) fn causes(survey: &Survey<'_>, explained: &[Cause]) -> Vec<Cause> {
     let has_bad_certificate = |member: &SurveyedMember<'_>| {
         let mut own = explained.iter().filter(|cause| cause.members.contains(&member.view.name));
-        own.any(|cause| matches!(cause.kind, CauseKind::CertificateExpired | CauseKind::CertificateMismatch))
+        own.any(|cause| {
+            matches!(
+                cause.kind,
+                CauseKind::CertificateExpired | CauseKind::CertificateNotYetValid | CauseKind::CertificateMismatch
+            )
+        })
     };
     let mut by_kind: BTreeMap<CauseKind, Vec<&SurveyedMember<'_>>> = BTreeMap::new();
     for member in

@@ -162,6 +162,8 @@ kinds! {
         "NAMES are declared absent, but still in the cluster";
     NoLeader: NoQuorum, "NAMES is running, but has no leader", "NAMES are running, but elect no leader";
     CertificateExpired: Certificate | BrokenLink, "a certificate of NAMES has expired", "certificates of NAMES have expired";
+    CertificateNotYetValid: Certificate | BrokenLink, "a certificate of NAMES is not valid yet",
+        "certificates of NAMES are not valid yet";
     CertificateMismatch: Down | BrokenLink, "the peer certificate of NAMES does not fit its cluster",
         "the peer certificates of NAMES do not fit their cluster";
     SourceAddressRemoved: Down | NoQuorum | BrokenLink,
@@ -308,8 +310,14 @@ impl Cause {
             self.kind,
             Kind::HostUnreachable | Kind::HostInaccessible | Kind::DiskFull | Kind::DiskFailing | Kind::Suspended
         );
-        let is_in_cluster =
-            matches!(self.kind, Kind::LinkBroken | Kind::QuotaReached | Kind::CertificateExpired | Kind::StaleVoters);
+        let is_in_cluster = matches!(
+            self.kind,
+            Kind::LinkBroken
+                | Kind::QuotaReached
+                | Kind::CertificateExpired
+                | Kind::CertificateNotYetValid
+                | Kind::StaleVoters
+        );
         self.needs_other_command() || is_on_host || is_in_cluster
     }
 }

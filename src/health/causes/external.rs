@@ -19,7 +19,7 @@ pub(super) fn causes(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cau
     causes.extend(data::stale_alarms(input, survey));
     causes.extend(member_list::learners(survey));
     if causes.is_empty() {
-        causes.extend(network::repeated_elections(survey, input.now));
+        causes.extend(network::repeated_elections(survey, input.inventory.time_on_hosts(input.now)));
     }
     if !super::pods::is_changeable(input.inventory) {
         causes.iter_mut().for_each(|cause| leave_to_own_tool(&mut cause.cures));

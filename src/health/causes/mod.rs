@@ -117,6 +117,7 @@ fn faults(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cause> {
         return vec![cause];
     }
     let mut causes = Vec::from_iter(network::expired_certificates(input, survey));
+    causes.extend(network::premature_certificates(input, survey));
     let moved = addresses::moved(input, survey);
     // A member that has yet to move is restarted by that.
     if moved.is_none() {
@@ -152,7 +153,7 @@ fn faults(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cause> {
     causes.extend(cause::independent_causes(input, survey));
     // Any of the causes above brings elections with it.
     if causes.is_empty() {
-        causes.extend(network::repeated_elections(survey, input.now));
+        causes.extend(network::repeated_elections(survey, input.inventory.time_on_hosts(input.now)));
     }
     causes.extend(unfinished::upgrade(input, survey));
     causes

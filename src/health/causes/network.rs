@@ -2,7 +2,7 @@
 
 use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, names};
 use crate::erased::Order as _;
-use crate::facts::inventory::CertificateFacts;
+use crate::facts::inventory::Validity;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::certificates::{self, Mismatch};
 use crate::health::{elections, links};
@@ -10,22 +10,39 @@ use crate::knowledge::Crash;
 use crate::units::{MemberName, Timestamp, quorate};
 
 pub(super) fn expired_certificates(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
-    let has_expired = |it: &&CertificateFacts| {
-        let is_past = it.validity.is_some_and(|validity| validity.not_after < input.now);
-        !it.valid_now && is_past && it.option.ends_with("cert-file")
+    let now = input.inventory.time_on_hosts(input.now);
+    let expired = |validity: Validity| (validity.not_after < now).then(|| format!("expired at {}", validity.not_after));
+    invalid_certificates(input, survey, CauseKind::CertificateExpired, expired)
+}
+
+pub(super) fn premature_certificates(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
+    let now = input.inventory.time_on_hosts(input.now);
+    let premature = |validity: Validity| {
+        (now < validity.not_before).then(|| format!("is not valid before {}", validity.not_before))
     };
-    let expired = survey.members.iter().filter_map(|member| {
-        let certificate = member.facts()?.certificates.iter().find(has_expired)?;
+    invalid_certificates(input, survey, CauseKind::CertificateNotYetValid, premature)
+}
+
+/// A certificate that only its own host rejects is left out, because the clock of that host is at fault.
+fn invalid_certificates(
+    input: &DiagnosisInput<'_>,
+    survey: &Survey<'_>,
+    kind: CauseKind,
+    describe_fault: impl Fn(Validity) -> Option<String>,
+) -> Option<Cause> {
+    let invalid = survey.members.iter().filter_map(|member| {
         let name = &member.view.name;
-        Some((name.clone(), format!("{name}: {} expired at {}", certificate.path, certificate.validity?.not_after)))
+        let mut rejected =
+            member.facts()?.certificates.iter().filter(|it| !it.valid_now && it.option.ends_with("cert-file"));
+        rejected.find_map(|it| Some((name.clone(), format!("{name}: {} {}", it.path, describe_fault(it.validity?)?))))
     });
-    let (members, evidence): (Vec<_>, Vec<_>) = expired.unzip();
+    let (members, evidence): (Vec<_>, Vec<_>) = invalid.unzip();
     if members.is_empty() {
         return None;
     }
     let by_hand =
         CureStep::on_hosts(HostAction::FixCertificates, &members, "renew those files the way they were issued");
-    let cause = Cause::new(CauseKind::CertificateExpired, members).evidence(evidence).affecting_others(true);
+    let cause = Cause::new(kind, members).evidence(evidence).affecting_others(true);
     if input.cluster.certificates.is_some() {
         return Some(cause.cure(Cure::of([CureStep::apply([])])));
     }

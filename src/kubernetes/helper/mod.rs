@@ -16,6 +16,7 @@ use tokio::io::AsyncReadExt;
 use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
 
+use super::Lease;
 use super::fields::{ContainerStatus, Pod};
 use super::objects::ObjectKind;
 use super::{KubeError, Namespace, PodProcess, PodSet, SetObject, SetPod, finish_now};
@@ -40,7 +41,8 @@ pub(crate) struct HelperRequest<'a> {
     /// The name of the member's pod.
     pub member: &'a str,
     pub data_dir: &'a str,
-    pub holds_lock: bool,
+    /// The holder in the Lease, if the command has taken that.
+    pub lease_holder: Option<String>,
     pub size: HelperSize,
 }
 
@@ -48,7 +50,7 @@ pub(crate) struct Helper {
     pub set: Arc<PodSet>,
     pub member: String,
     data_dir: String,
-    holds_lock: bool,
+    lease_holder: Option<String>,
     size: HelperSize,
     /// The StatefulSet when the command began.
     first_read: SetObject,
@@ -71,14 +73,14 @@ impl Helper {
     pub const CONTACT_FILE: &str = "/quorate/alive";
 
     pub async fn start(set: Arc<PodSet>, request: HelperRequest<'_>) -> Result<Self, KubeError> {
-        let HelperRequest { member, data_dir, holds_lock, size } = request;
+        let HelperRequest { member, data_dir, lease_holder, size } = request;
         let first_read = set.read().await?;
         let member = member.to_owned();
         let helper = Self {
             set,
             member,
             data_dir: data_dir.to_owned(),
-            holds_lock,
+            lease_holder,
             size,
             first_read,
             current: Mutex::new(None),
@@ -149,6 +151,10 @@ impl Helper {
         {
             return Ok(pod);
         }
+        // The next run deletes this run's helpers, which must not come back then.
+        if let Some(holder) = &self.lease_holder {
+            Lease::require_holder(&self.set.namespace, &Lease::name_for(&self.set.declared.name), holder).await?;
+        }
         let new = self.create(&member).await?;
         Ok(current.insert(new).pod.clone())
     }
@@ -179,7 +185,7 @@ impl Helper {
             member,
             data_dir: &self.data_dir,
             image: self.set.declared.helper_image.as_deref().unwrap_or(DEFAULT_IMAGE),
-            holds_lock: self.holds_lock,
+            holds_lock: self.lease_holder.is_some(),
             size: self.size,
             account: NOBODY,
             missing_claims,

@@ -80,6 +80,7 @@ report_host() {
     hostname=
     IFS= read -r hostname 2>/dev/null </proc/sys/kernel/hostname
     emit hostname "$hostname"
+    emit clock "$(date +%s)"
     machine_id=
     IFS= read -r machine_id 2>/dev/null </etc/machine-id
     [ -z "$machine_id" ] || emit machine-id "$machine_id"

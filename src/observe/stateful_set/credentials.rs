@@ -26,6 +26,7 @@ pub(super) async fn tls(
         key_pem: pem(view, declared.key.as_ref(), key).await?,
         shown_pem,
         server_name,
+        ..TlsAccess::default()
     };
     if access.ca_pem.is_none() && access.shown_pem.is_none() {
         return Err(inaccessible(

@@ -31,7 +31,8 @@ impl Observer<'_> {
         let setup = self.setup(helper, found, starts);
         let mut output = self.probe(host, helper, found, &setup, &declared).await?;
         container::record_binary(&mut output, &setup);
-        let mut facts = facts::host_facts(&output, &setup, &declared, self.options.now);
+        let mut facts = facts::host_facts(&output, &setup, &declared, host.clock().now());
+        facts.vitals.clock_seconds_ahead = host.clock().seconds_ahead();
         facts.hostname.clone_from(&pod.name);
         facts.machine_id = None;
         facts.unprivileged = false;

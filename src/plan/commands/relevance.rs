@@ -2,7 +2,7 @@
 
 use crate::facts::survey::Survey;
 use crate::plan::base::input::Input;
-use crate::plan::model::{Action, Operation, Plan, PlanKind};
+use crate::plan::model::{Action, Note, Operation, Plan, PlanKind};
 use crate::plan::preconditions::checks::restart;
 use crate::plan::rules::PlanRule;
 
@@ -22,6 +22,13 @@ pub(super) fn keep_relevant(plan: &mut Plan, input: &Input<'_>) {
         Some(PlanRule::UnitLeavesBinary | PlanRule::BinaryOfOthers | PlanRule::SharedBinary) => changes_binary,
         _ => true,
     });
+
+    for skew in input.inventory.clock_skews() {
+        let warning = Note::warning(PlanRule::Clocks, skew.to_string());
+        if !plan.warnings.contains(&warning) {
+            plan.warnings.push(warning);
+        }
+    }
 
     // Only `apply` moves the members away from what their owners have. The other commands keep that, or return to it.
     if !plan.kind().is_phase_of_apply() && plan.later.is_empty() {

@@ -16,6 +16,7 @@ mod membership;
 mod problems;
 mod rehearsal;
 mod restore;
+mod running;
 mod stage;
 mod tools;
 mod work;

@@ -134,7 +134,7 @@ fn host(number: usize, running: &str) -> HostFacts {
         listening: BTreeSet::new(),
         ended: None,
         crash: None,
-        vitals: Default::default(),
+        vitals: crate::facts::inventory::Vitals { clock_seconds_ahead: Some(0), ..Default::default() },
         held_by: None,
         notes: Vec::new(),
     }

@@ -138,6 +138,8 @@ refuse_failed() { # ACTION ERROR-MESSAGE
 
 # Runs a file operation, and refuses if it fails.
 must() { # ACTION COMMAND...
+    # A script may have waited since the check at its start (host/lock_check.rs).
+    [ -z "${quorate_lock:-}" ] || require_lock
     output=$(shift && "$@" 2>&1) || refuse_failed "$1" "$output"
 }
 

@@ -1,6 +1,6 @@
 //! The path of every change to a cluster: plan, approve, execute.
 
-use super::frontend::{ApplyError, ApplyProgress, Approval, Approver, Completed, Frontend};
+use super::frontend::{ApplyError, ApplyProgress, Approval, Completed, Frontend};
 use super::upgrade_path::stop_at;
 use crate::execute::StopSignal;
 use crate::journal::Ending;
@@ -62,15 +62,16 @@ impl Session {
         Ok(())
     }
 
-    async fn obtain_approval<A: Approver>(
+    async fn obtain_approval<F: Frontend>(
         &self,
         Planned { plan, live }: &Planned,
-        approver: &A,
-    ) -> Result<(), A::Error> {
-        if plan.is_empty() || approver.approve(plan)? == Approval::InAdvance {
+        frontend: &F,
+    ) -> Result<(), F::Error> {
+        if plan.is_empty() || frontend.approve(plan)? == Approval::InAdvance {
             return Ok(());
         }
         self.accept_decisions(plan.open_rules());
+        frontend.show_planning(async |_| live.require_not_overtaken().await).await?;
         let differences = self.changed_since(plan, live).await;
         if differences.is_empty() { Ok(()) } else { Err(ApplyError::Changed(differences).into()) }
     }
@@ -95,6 +96,7 @@ impl Session {
             };
             frontend.report(ApplyProgress::RunEnded);
             if let Ok(ran) = &mut ran {
+                ran.require_serving(plan);
                 self.diagnose_failure(plan, &live, &mut ran.ending).await;
             }
             live.close().await;

@@ -29,11 +29,29 @@ use crate::session::stored::records;
 use crate::spec::capabilities::MemberAccess;
 use crate::state::Run;
 use crate::units::{Invocation, MemberName, Problem, Timestamp};
+use crate::units::{fix, quorate};
 
 /// A finished run.
 pub struct Ran {
     pub run: Run,
     pub ending: Ending,
+    /// The members that accepted no new connection after the last step, each with the reason.
+    pub(crate) silent: BTreeMap<MemberName, String>,
+}
+
+impl Ran {
+    /// Turns a success into a failure if a member that should serve accepts no new client. The journal keeps the success, because
+    /// no step is left for another run to finish.
+    pub(super) fn require_serving(&mut self, plan: &Plan) {
+        let mut silent = self.silent.iter().filter(|(member, _)| plan.leaves_running(member)).peekable();
+        if self.ending != Ending::Succeeded || plan.kind().only_reads() || silent.peek().is_none() {
+            return;
+        }
+        let each: Vec<String> = silent.map(|(member, why)| format!("{member} ({why})")).collect();
+        let reason = format!("all steps have run, but a new client cannot connect to {}", each.join(", "));
+        self.ending =
+            Ending::failure(None, reason, None, vec![fix!("run ", quorate!("status"), ", which names the cure")]);
+    }
 }
 
 /// Catches the plans that no prompt has seen: a saved one, a later stage, or one of a fleet.
@@ -57,6 +75,7 @@ impl Session {
         if !live.locks.missing.is_empty() {
             return Err(SessionError::HostsNotLocked(Problem::merge(&live.locks.missing)));
         }
+        live.require_not_overtaken().await?;
         // Do this before creating the run, so that a failure to start leaves no record.
         let mut world = self.world(plan, live)?;
         self.add_authority(&mut world, plan, live).await?;
@@ -77,7 +96,11 @@ impl Session {
         lock.note_run(&run.id)?;
         let hosts_settled = Notify::new();
         let last = last_to_change_hosts(plan);
+        let silent = parking_lot::Mutex::new(BTreeMap::new());
         let on_event = |event: Event| {
+            if let Event::Journal(Line { entry: Entry::FellSilent { members }, .. }) = &event {
+                silent.lock().clone_from(members);
+            }
             if matches!(&event, Event::Journal(Line { entry: Entry::ReadyFor { step, .. }, .. }) if Some(*step) == last)
             {
                 hosts_settled.notify_one();
@@ -92,9 +115,10 @@ impl Session {
                 execute(plan, &world, &run, &controller(), stop, &on_event),
             )
             .await?;
+        let silent = silent.into_inner();
         // Whatever follows would only add its own errors to the one cause.
-        if ending != Ending::Succeeded && live.locks.held.are_silent() {
-            return Ok(Ran { run, ending });
+        if ending != Ending::Succeeded && live.locks.held.are_lost() {
+            return Ok(Ran { run, ending, silent });
         }
         if ending == Ending::Succeeded {
             Box::pin(self.mark_after_run(plan, live, &run.id, events)).await;
@@ -104,7 +128,7 @@ impl Session {
             Box::pin(self.renew_setup(live, observed.as_ref(), events)).await;
         }
         Box::pin(self.connector().finish_run(live, ending == Ending::Succeeded, events)).await?;
-        Ok(Ran { run, ending })
+        Ok(Ran { run, ending, silent })
     }
 
     /// Fails if a `before_job` hook vetoes the plan.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::backup::{Examined, Opened, Repository};
+use crate::clock::HostClock;
 use crate::erased::CollectMap as _;
 use crate::execute::{ExecuteError, sign};
 use crate::facts::inventory::{HostAddresses, Inventory};
@@ -25,6 +26,7 @@ use crate::runtime::setup::{WantedFiles, read_files};
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::session::change::setup_records::StoredSetup;
+use crate::session::observation::connect::clock_of;
 use crate::session::observation::observe::{Live, run_on_hosts};
 use crate::spec::model::Verify;
 use crate::spec::model::{Certificates, Member, Pem};
@@ -63,6 +65,7 @@ impl Session {
             None => None,
         };
         let declared = authorities.as_ref().and_then(|result| result.as_ref().ok());
+        let clock = clock_of(&live.hosts);
         let input = RebuildInput {
             cluster: &self.cluster,
             recorded: &recorded,
@@ -70,7 +73,7 @@ impl Session {
             has_declared_ca: declared.is_some(),
             authorities: declared,
             is_copy: owner.is_copy_source,
-            now: Timestamp::now(),
+            now: clock.now(),
         };
         let mut installations = rebuild::prepare(&input, &mut findings);
         if matches!(authorities, Some(Err(_))) {
@@ -79,7 +82,7 @@ impl Session {
             findings.rule(PlanRule::BackupRebuilds).warn(text);
         }
         if findings.refusals.is_empty() {
-            reissue_all(&mut installations, &recorded, declared, &mut findings).await?;
+            reissue_all(&mut installations, &recorded, declared, clock, &mut findings).await?;
         } else if let Some(Err(SessionError::Refused(refusals))) = authorities {
             findings.refusals.extend(refusals);
         }
@@ -214,7 +217,7 @@ impl Session {
             has_leases: false,
             packed: &|_| false,
         };
-        let mut outlook = outlook::of(&from, &recorded, Timestamp::now());
+        let mut outlook = outlook::of(&from, &recorded, inventory.time_on_hosts(Timestamp::now()));
         if lacks_test_restore && self.cluster.runtime.uses_images() {
             outlook.in_place.push(outlook::untested(&newest.id));
         }
@@ -234,24 +237,25 @@ async fn reissue_all(
     installations: &mut Installations,
     recorded: &ClusterSetup,
     declared: Option<&Authorities>,
+    clock: HostClock,
     findings: &mut Findings,
 ) -> Result<(), SessionError> {
     let mut new_cas = Vec::new();
     for (member, installation) in installations.iter_mut() {
-        add_auto_tls_certificate(member, &mut installation.setup)?;
+        add_auto_tls_certificate(member, &mut installation.setup, clock.now())?;
         for reissue in &installation.reissues {
             let failure = |error: PkiError| ExecuteError::Certificate {
                 member: member.clone(),
                 path: reissue.path.clone(),
                 problem: error.to_string(),
             };
-            let own;
+            let mut own;
             let authority = match (&reissue.signer, declared) {
                 (Signer::Recorded { member, path, key_path }, _) => {
                     let text = |path| recorded[member].file(path).and_then(HostFile::text).unwrap_or_default();
                     let validity = reissue.old.not_after.since(reissue.old.not_before);
-                    own = Authority::new((text(path), text(key_path)), &[], validity, Timestamp::now())
-                        .map_err(failure)?;
+                    own = Authority::new((text(path), text(key_path)), &[], validity, clock.now()).map_err(failure)?;
+                    own.clock = clock;
                     &own
                 }
                 (Signer::Declared(side), Some(declared)) => side.authority(declared),
@@ -288,7 +292,7 @@ async fn sign_again(authority: &Authority, reissue: &Reissue, setup: &mut Member
 }
 
 /// etcd would generate one at its first start, but quorate must know it before that, to recognize the member.
-fn add_auto_tls_certificate(member: &MemberName, setup: &mut MemberSetup) -> Result<(), ExecuteError> {
+fn add_auto_tls_certificate(member: &MemberName, setup: &mut MemberSetup, now: Timestamp) -> Result<(), ExecuteError> {
     const VALIDITY: Duration = Duration::from_secs(365 * 24 * 3600);
     let is_set = |option: &str| setup.options.get(option).is_some_and(|value| value != "false");
     let Some(data_dir) = setup.file(&setup.data_dir).cloned() else { return Ok(()) };
@@ -300,7 +304,7 @@ fn add_auto_tls_certificate(member: &MemberName, setup: &mut MemberSetup) -> Res
         path: data_dir.path.clone(),
         problem: error.to_string(),
     };
-    let pair = new_ca("etcd", VALIDITY, Timestamp::now()).map_err(failure)?;
+    let pair = new_ca("etcd", VALIDITY, now).map_err(failure)?;
     for (role, name, mode, text) in [
         (FileRole::Directory, "", "700", String::new()),
         (FileRole::Directory, "/client", "700", String::new()),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::path::Path;
 
+use crate::clock::HostClock;
 use crate::erased::{CollectMap as _, try_join_all};
 use crate::execute::locks::Locks;
 use crate::facts::inventory::Unobserved;
@@ -17,6 +18,11 @@ use crate::units::{Hinted, MemberName, Problem};
 
 /// Each member's connection, or the reason that it failed. An unreachable host is a fact, not an error.
 pub(crate) type Hosts = BTreeMap<MemberName, Result<Host, Unobserved>>;
+
+/// Returns the clock of the hosts that have been observed.
+pub(in crate::session) fn clock_of(hosts: &Hosts) -> HostClock {
+    HostClock::of_cluster(hosts.values().flatten().map(Host::clock))
+}
 
 /// Opens each distinct connection, and calls `then` on it as soon as it is open. Returns the results for the
 /// connections that opened. The first error from `then` cancels the rest.

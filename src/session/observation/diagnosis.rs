@@ -74,8 +74,8 @@ impl Session {
         if !plan.kind().is_phase_of_apply() && !plan.kind().is_maintenance() {
             return;
         }
-        // Without a link, every host would look dead.
-        if live.locks.held.are_silent() {
+        // Without a link or the locks, every host would look dead.
+        if live.locks.held.are_lost() {
             return;
         }
         let observation = self.observe_again(Purpose::Check, &self.cluster, &live.hosts).await;

@@ -30,6 +30,7 @@ use crate::session::base::error::SessionError;
 use crate::spec::model::{Cluster, Connection, Toggle};
 use crate::state::{Holder, new_id};
 use crate::units::{Bytes, MemberName, Span, Timestamp};
+use crate::units::{Problem, fix, quorate};
 
 /// The timeouts for each round trip to a host during an observation, and for each etcd request.
 pub(in crate::session) const PROBE_DEADLINE: Span = Span::from_secs(30);
@@ -85,6 +86,14 @@ impl Live {
         counts.order();
         counts.dedup();
         counts
+    }
+
+    /// The controller may have been suspended since it took the locks, as while a prompt waited.
+    pub(in crate::session) async fn require_not_overtaken(&self) -> Result<(), SessionError> {
+        self.locks.held.require_not_overtaken().await.map_err(|why| {
+            let fix = fix!("nothing was changed. Run ", quorate!("status"), " to see what the cluster needs now");
+            SessionError::HostsNotLocked(Problem::observed(why).fix(fix))
+        })
     }
 
     /// Releases the locks and closes all connections.

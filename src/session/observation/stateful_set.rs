@@ -61,7 +61,7 @@ impl PodConnector<'_> {
         let set = self.set;
         let Some(lock) = &self.session.lock else { return Ok(HostLocks::default()) };
         let pods = PodSet::new(set);
-        let name = format!("quorate-{}", set.name);
+        let name = Lease::name_for(&set.name);
         let host = format!("{}/{}", set.namespace, set.name);
         let path = format!("Lease {name}");
 
@@ -139,7 +139,8 @@ impl PodConnector<'_> {
                 Problem::observed(format!("the definition of pod {} does not show its data directory", pod.name));
             return Err(Unobserved::host_denied(problem.fix("set --data-dir or ETCD_DATA_DIR in the StatefulSet")));
         };
-        let request = HelperRequest { member: &pod.name, data_dir, holds_lock: self.session.lock.is_some(), size };
+        let lease_holder = self.session.lock.as_ref().map(|lock| lock.holder.line_with_scope());
+        let request = HelperRequest { member: &pod.name, data_dir, lease_holder, size };
         match Helper::start(set.clone(), request).await {
             Ok(helper) => Ok(Host::of_helper(helper)),
             Err(KubeError::OverQuota(why)) => {

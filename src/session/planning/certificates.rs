@@ -9,6 +9,7 @@ use crate::execute::world::{World, facts_of};
 use crate::execute::{ExecuteError, sign};
 use crate::facts::kubeadm::KubeadmPaths;
 use crate::facts::tls_files::{Side, TlsFile};
+use crate::observe::Purpose;
 use crate::observe::{as_reached, tls_files};
 use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, SigningRequest, Usage, to_pem};
 use crate::plan::changes::certificates::{self, in_block};
@@ -17,9 +18,10 @@ use crate::runtime::{read_certificate_files, read_certificates, read_key};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::observation::connect::Hosts;
+use crate::session::observation::connect::clock_of;
 use crate::session::observation::observe::Live;
 use crate::spec::model::{Certificates, DeclaredCa, Member, Pem, Toggle};
-use crate::units::{Age, MemberName, Timestamp};
+use crate::units::{Age, MemberName};
 
 impl Session {
     /// Returns `None` if the spec has no `certificates` block. The members in `replace` are left out.
@@ -47,7 +49,14 @@ impl Session {
         let mut identities = live.observation.clients.values().filter_map(|client| client.tls()?.cert_pem.as_deref());
         let declared = if self.cluster.client.cert.is_some() { identities.next() } else { None };
         let client = declared.map(Certificate::all_in).unwrap_or_default();
-        Ok(Some(Observed { policy: policy.clone(), authorities, files, kubeadm, client, now: Timestamp::now() }))
+        Ok(Some(Observed {
+            policy: policy.clone(),
+            authorities,
+            files,
+            kubeadm,
+            client,
+            now: clock_of(&live.hosts).now(),
+        }))
     }
 
     pub(in crate::session) async fn authorities(
@@ -76,12 +85,14 @@ impl Session {
             trust.push(self.read_pem(pem, PemKind::Certificate, hosts).await?);
         }
         let validity = validity.duration();
-        let now = Timestamp::now();
+        let clock = clock_of(hosts);
+        let now = clock.now();
         let authority = match &declared.ca_key {
             Pem::SignCommand(words) => Authority::with_command(&ca_cert, words.clone(), &trust, validity, now),
             key => Authority::new((&ca_cert, &self.read_pem(key, PemKind::Key, hosts).await?), &trust, validity, now),
         };
         let mut authority = authority.map_err(|error| unusable_ca(in_block(side, &error.to_string())))?;
+        authority.clock = clock;
         authority.key_type = self.cluster.certificates.as_ref().map(|policy| policy.key_type).unwrap_or_default();
         Ok(authority)
     }
@@ -159,7 +170,7 @@ impl Session {
             certificates::check_block(&self.cluster, &observed).map_err(SessionError::Refused)?;
         }
         let authority = &authorities.client;
-        let now = Timestamp::now();
+        let now = authority.clock.now();
         // A new member is reached under an existing member's name, which may be an etcd user.
         let existing = accesses().find_map(|access| {
             Some(KeyAndCertificate { certificate: access.cert_pem.clone()?, key: access.key_pem.clone()? })
@@ -215,7 +226,7 @@ impl Session {
         Ok(())
     }
 
-    /// Issues a client certificate. Hosts are contacted only if the CA is on them.
+    /// Issues a client certificate. Unless the CA is on the hosts, they are only asked for the time, and need not respond.
     pub(crate) async fn issue_client(
         &self,
         subject: ClientSubject<'_>,
@@ -232,7 +243,12 @@ impl Session {
             live.close().await;
             authority?
         } else {
-            self.authority(Side::Client, &ca, validity, &Hosts::default()).await?
+            let mut hosts = Hosts::default();
+            if self.cluster.runtime.has_hosts() {
+                hosts = self.connect_without_locks(&self.cluster).await;
+                Box::pin(self.observe_again(Purpose::Check, &self.cluster, &hosts)).await;
+            }
+            self.authority(Side::Client, &ca, validity, &hosts).await?
         };
         let request =
             |name| SigningRequest::new(name, None, Usage::Client, &[], authority.key_type).map_err(unusable_ca);
@@ -285,7 +301,7 @@ async fn observe_files(
         }
         let Some(listener) = file.listener.as_ref() else { continue };
         if !handshakes.contains_key(listener) {
-            let identity = file.side.identity(authorities, client, Timestamp::now());
+            let identity = file.side.identity(authorities, client, authorities.client.clock.now());
             handshakes.insert(listener.clone(), handshake(host, listener, identity.as_ref()).await);
         }
         file.handshake = handshakes.get(listener).cloned().flatten();

@@ -200,11 +200,12 @@ pub(super) fn take(
     Err(StateError::Locked { path: bucket.url(&key), holder: None })
 }
 
-/// Uses this machine's clock, because the result is only displayed, and reading the store's clock needs a write.
 pub(super) fn status(bucket: &Bucket, cluster: &ClusterName) -> Result<LockSeen, StateError> {
     let Some(object) = bucket.get(&key_of(cluster), MAX_BYTES)? else { return Ok(LockSeen::Free) };
     let Some(record) = LeaseRecord::read(&object) else { return Ok(LockSeen::Free) };
-    Ok(match record.remaining(object.modified, Timestamp::now().unix_seconds()) {
+    // Reading the store's clock needs a write. An account that may only read takes no lock, so its own clock will do.
+    let now = super::conditions::check(bucket).unwrap_or_else(|_| Timestamp::now().unix_seconds());
+    Ok(match record.remaining(object.modified, now) {
         Some(_) => LockSeen::Held(Some(record.holder)),
         None => LockSeen::Left(record.holder),
     })

@@ -42,6 +42,9 @@ fn render(status: &Status, verbose: bool, style: Style) -> String {
         page.fact("version", &versions(status));
         page.fact("revision", &status.revision.map(|revision| grouped(revision.0)).unwrap_or_default());
     }
+    for skew in &status.clocks {
+        page.fact("clock", &skew.to_string());
+    }
     for hold in &status.holds {
         page.fact(if hold.is_pause() { "paused" } else { "reserved" }, &hold.to_string());
     }

@@ -198,7 +198,7 @@ impl Narrator {
                 vec![said(Tone::Warn, text)]
             }
             Entry::LockLost { reason } => {
-                let text = format!("{reason}: another run may be active, so this one stops at the next safe point");
+                let text = format!("{reason}, so this run stops as soon as that is safe");
                 vec![said(Tone::Bad, text)]
             }
             Entry::Availability { step: Some(step), answers } => self.availability(*step, answers),

@@ -43,7 +43,7 @@ pub(crate) fn check_block(cluster: &Cluster, observed: &Observed) -> Result<(), 
 
 /// Returns whether a certificate, or the CA behind it, has expired.
 pub(crate) fn any_expired(input: &Input<'_>, observed: &Observed) -> bool {
-    all_needs(input, observed, &Survey::from_inventory(input.inventory)).iter().any(|needs| needs.is_expired)
+    all_needs(input, observed, &Survey::from_inventory(input.inventory)).iter().any(|needs| needs.is_out_of_date)
 }
 
 /// Refuses to add a member whose certificate from the declared CA another member would reject.
@@ -124,7 +124,7 @@ pub(crate) fn plan(input: &Input<'_>, observed: &Observed) -> Result<Plan, Vec<R
     let all = all_needs(input, observed, &survey);
     let mut findings = Findings::default();
     all.iter().for_each(|needs| checks::files(needs, observed, &mut findings));
-    let rungs = if all.iter().any(|needs| needs.is_expired) {
+    let rungs = if all.iter().any(|needs| needs.is_out_of_date) {
         vec![repair::steps(input, observed, &survey, &all, &mut findings)]
     } else {
         checks::removals(&all, observed, &mut findings);

@@ -1,4 +1,4 @@
-//! Replaces expired certificates. The members may not respond, so no gate comes before the files are written.
+//! Replaces certificates that have expired or are not valid yet. The members may not respond, so no gate comes before the files are written.
 
 use super::{Observed, check_served, checks, distrusts_ca, kubeadm, renew, write_trust};
 use crate::diff::certificates::Needs;
@@ -26,9 +26,10 @@ pub fn steps(
     if changes_trust {
         checks::removals(all, observed, findings);
     }
-    let is_repaired = |needs: &Needs<'_>| changes_trust || needs.is_expired;
-    let must_stop =
-        |needs: &Needs<'_>| needs.is_running && (changes_trust || (needs.is_expired && needs.needs_restart_to_serve));
+    let is_repaired = |needs: &Needs<'_>| changes_trust || needs.is_out_of_date;
+    let must_stop = |needs: &Needs<'_>| {
+        needs.is_running && (changes_trust || (needs.is_out_of_date && needs.needs_restart_to_serve))
+    };
     let has_data = |needs: &Needs<'_>| needs.member.facts().is_some_and(|facts| facts.data_dir.has_member);
     let names = |is_wanted: &dyn Fn(&Needs<'_>) -> bool| -> Vec<MemberName> {
         all.iter().filter(|needs| is_wanted(needs)).map(|needs| needs.name().clone()).collect()
@@ -45,15 +46,17 @@ pub fn steps(
         let cause = if changes_trust { "to load the new CA" } else { "to load the new ones" };
         findings.rule(PlanRule::CertificatesExpired).refuse(
             Problem::observed(format!(
-                "certificates have expired, and {} a restart {cause}",
+                "certificates are not valid now, and {} a restart {cause}",
                 names_with_verb(&stopped, "needs", "need")
             ))
             .expected("the members must be stopped together, because they cannot reconnect to each other")
             .fix("set allow_downtime = true in the `rollout` block"),
         );
     }
-    let expired = names_with_verb(&names(&|needs| needs.is_expired), "has", "have");
-    let text = format!("{expired} expired certificates. This run only repairs them; apply again for any other change");
+    let expired = names_with_verb(&names(&|needs| needs.is_out_of_date), "has", "have");
+    let text = format!(
+        "{expired} certificates that have expired or are not valid yet. This run only repairs them; apply again for any other change"
+    );
     findings.rule(PlanRule::CertificatesExpired).warn(text);
     if all.iter().any(|needs| needs.changes_client_ca && is_repaired(needs)) {
         let text = format!("clients must trust the new CA ({})", observed.authorities.client.certificate.label());

@@ -1,12 +1,18 @@
 //! Time and background work during a run, behind an interface so that the simulator can supply virtual time.
 
+mod of_hosts;
+mod suspension;
+
 use crate::units::Problem;
+use std::sync::LazyLock;
 use std::time::{Duration, Instant, SystemTime};
 
 use futures_util::future::BoxFuture;
 use tokio::task::JoinError;
 
 pub use crate::units::timestamp::millis;
+pub(crate) use of_hosts::HostClock;
+pub(crate) use suspension::{MIN_SUSPENSION, since_boot};
 
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(30);
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -18,10 +24,13 @@ pub(crate) type Task = BoxFuture<'static, Option<Problem>>;
 pub(crate) type TaskHandle = BoxFuture<'static, Result<Option<Problem>, JoinError>>;
 
 pub(crate) trait Clock: Send + Sync {
-    /// The monotonic clock, which stands still while the machine sleeps.
+    /// The monotonic clock, which includes the time in which the machine sleeps.
     fn now(&self) -> Instant;
     /// The wall clock, which may jump.
     fn wall(&self) -> SystemTime;
+
+    /// Counts how often the process or its machine has stood still for more than [`MIN_SUSPENSION`].
+    fn suspensions(&self) -> u32;
     fn sleep(&self, duration: Duration) -> BoxFuture<'_, ()>;
     fn spawn(&self, task: Task) -> TaskHandle;
 }
@@ -66,9 +75,10 @@ impl Stopwatch<'_> {
         self.clock.now().saturating_duration_since(self.started)
     }
 
-    /// `None` if the wall clock has jumped back.
-    pub fn wall_elapsed(&self) -> Option<Duration> {
-        self.clock.wall().duration_since(self.started_wall).ok()
+    /// Returns the time that may have passed outside. While a virtual machine is paused, all its clocks may stand still, and
+    /// only the wall clock is corrected afterwards.
+    pub fn age(&self) -> Duration {
+        self.elapsed().max(self.clock.wall().duration_since(self.started_wall).unwrap_or_default())
     }
 }
 
@@ -115,7 +125,13 @@ pub(crate) struct SystemClock;
 
 impl Clock for SystemClock {
     fn now(&self) -> Instant {
-        Instant::now()
+        static START: LazyLock<(Instant, Duration)> = LazyLock::new(|| (Instant::now(), since_boot()));
+        let (start, uptime_at_start) = *START;
+        start + since_boot().saturating_sub(uptime_at_start)
+    }
+
+    fn suspensions(&self) -> u32 {
+        suspension::count()
     }
 
     fn wall(&self) -> SystemTime {
