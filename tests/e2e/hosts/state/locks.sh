@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Host locks over a real sshd, from two state directories. A second apply is refused and names the holder, and works
 # immediately once the first is killed. A suspended controller loses its locks after about a minute, and notices that
-# before it changes anything else. Tested through sudo and as root.
+# before it changes anything else, also if a colleague has started the cluster that it was restoring. Tested through sudo and as root.
 # suite: sampled
 # runs: first
 . "$(dirname "$0")/../../../prelude.sh"
@@ -55,6 +55,27 @@ suspended() {
   each_lab_host wait_for 30 "all are healthy" is_healthy
   assert_no_changes 3.2.32
 }
+
+overtaken() {
+  local processes
+  run_expect 0 quorate backup -var release=3.2.32
+  in_background restore -auto-approve -var release=3.2.32 latest
+  journal_reaches "$RUN" 1 "$(entry_of intent stop-all)"
+  CONTROLLER=$(jq -r 'select(.entry == "run-started") | .pid' "$(journal)")
+  kill -STOP "$CONTROLLER"
+  on_exit kill_controller "$CONTROLLER"
+  wait_for 120 "the hosts have released the locks" no_locks
+  from_other run_expect 0 quorate apply -auto-approve -var release=3.2.32
+  wait_for 30 "the cluster takes a write" lab_etcdctl put since yes
+  processes=$(each_lab_host process_on)
+  resume
+  run_ended 1
+  assert_contains "$(collapse_whitespace "$(<"$WORK/run")")" "another run has taken it"
+  assert_eq "$(each_lab_host process_on)" "$processes" "the members' processes"
+  assert_eq "$(lab_etcdctl get since --print-value-only)" yes "the later write"
+  run_expect 0 quorate status -var release=3.2.32
+}
+process_on() { on_host "$1" pgrep -x etcd; }
 member_is_done() { at outcome start && each_lab_host is_healthy; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
@@ -70,3 +91,4 @@ lab_etcd 3.1.20 --config flags
 start_writer suspended "$ENDPOINTS" "${WRITER_TLS[@]}"
 suspended
 stop_writer suspended
+overtaken

@@ -3,7 +3,7 @@
 # and many controllers that race. A client writes throughout. Arguments select scenarios.
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
-use_support store
+use_support store maintenance unattended
 
 # With a shared state, a journal is a local file only until it is completely uploaded.
 journal() { find "$SPEC/.quorate/s3" -name journal.jsonl 2>/dev/null | sort | tail -n 1; }
@@ -88,6 +88,23 @@ lock_is_taken_away() {
 }
 
 # A run that waits much longer than the lock's lifetime keeps it, and another cluster is not held up.
+# S3 rejects the requests of a clock that is off by more than 15 minutes.
+clocks_differ() {
+  local skew real=$QUORATE
+  start_until_a_stop restart -var soak=1h
+  fresh_checkout skewed
+  for skew in 600 -600; do
+    later "$skew"
+    from skewed run_expect 1 quorate backup prune
+    assert_contains "$ERR" "the state is locked"
+    from skewed run_expect 1 quorate unlock -json
+    assert_eq "$(json "$WORK/OUT" .state)" held "the lock, to a clock that is $skew s ahead"
+  done
+  QUORATE=$real
+  kill -INT "$RUN"
+  run_ended 130
+}
+
 lock_is_renewed() {
   local job pids=() won=0
   for job in 1 2 3 4 5 6; do fresh_checkout "job$job"; done
@@ -132,7 +149,8 @@ use_process_spec faults 'release = "3.1.20"' 'verify = "hash"'
 use_shared_state 'lock_ttl = "5s"'
 run_expect 0 quorate apply -auto-approve
 start_writer client "$(endpoints)" --api v3
-[[ $# -gt 0 ]] || set -- killed_and_finished_elsewhere store_goes_away lock_is_taken_away lock_is_renewed saved_plan_from_another_job
+[[ $# -gt 0 ]] || set -- killed_and_finished_elsewhere store_goes_away lock_is_taken_away clocks_differ \
+  lock_is_renewed saved_plan_from_another_job
 for scenario in "$@"; do
   log "$scenario"
   "$scenario"
