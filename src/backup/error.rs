@@ -123,7 +123,11 @@ impl Hinted for BackupError {
                      taken, or set verify = \"hash\" in the `backup` block (no test restore)"
                 )
             }
-            Self::NoSuch { .. } => fix!("pass one of these, or the path of a backup directory or snapshot file"),
+            Self::NoSuch { .. } => fix!(
+                "pass an ID that ",
+                mention!("backup", "list"),
+                " shows, or the path of a backup directory or snapshot file"
+            ),
             Self::NoPath { .. } => fix!("pass a backup ID, or the path of a backup directory or snapshot file"),
             Self::TooBusy { .. } => fix!("try again when it is less busy"),
             _ => return Vec::new(),

@@ -29,7 +29,7 @@ use crate::facts::origin::Doubts;
 use crate::facts::setup::ClusterSetup;
 use crate::spec::model::{BackupPolicy, StoreLocation};
 use crate::store::Bucket;
-use crate::units::{Bytes, looks_like_url};
+use crate::units::{Bytes, looks_like_url, some_of};
 
 #[derive(Debug, Clone)]
 pub(crate) struct Repository {
@@ -415,10 +415,10 @@ async fn open_stored(kept: StoredBackup, progress: &(dyn Fn(Bytes) + Send + Sync
 }
 
 pub(in crate::backup) fn choose(listing: Listing, dir: &Path, which: &str) -> Result<StoredBackup, BackupError> {
-    let ids: Vec<String> = listing.complete.iter().map(|kept| kept.manifest.id.clone()).collect();
+    let newest = some_of(listing.complete.iter().rev().map(|kept| kept.manifest.id.as_str()));
     listing.find(which)?.ok_or_else(|| BackupError::NoSuch {
         which: which.chars().take(100).flat_map(char::escape_debug).collect(),
         dir: dir.to_owned(),
-        there: if ids.is_empty() { "none".to_owned() } else { ids.join(", ") },
+        there: if newest.is_empty() { "none".to_owned() } else { newest },
     })
 }

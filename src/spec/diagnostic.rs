@@ -10,9 +10,13 @@ use crate::erased::Order as _;
 use crate::spec::rule::SpecRule;
 use crate::spec::source::{Site, Sources};
 use crate::spec::text;
+use crate::units::abridged;
 
 /// Errors beyond this limit are counted but not shown.
-const MAX_SHOWN: usize = 100;
+pub const MAX_SHOWN: usize = 100;
+
+/// A longer summary or detail loses its middle.
+const MAX_MESSAGE_BYTES: usize = 2000;
 
 /// Limits the search for intended names. Without it, the cost would be the number of errors times the number of names.
 const MAX_COMPARISONS: usize = 60_000;
@@ -229,6 +233,8 @@ impl Reports {
         site: Option<Site>,
         (summary, detail): (String, String),
     ) -> Failed {
+        let summary = abridged(&summary, MAX_MESSAGE_BYTES);
+        let detail = abridged(&detail, MAX_MESSAGE_BYTES);
         self.reports.push(Report { severity, rule, summary, detail, site });
         Failed
     }
@@ -318,7 +324,9 @@ impl Reports {
 
     /// Puts `prefix` before the details of the reports after `count`.
     pub fn prefix_after(&mut self, count: usize, prefix: &str) {
-        self.reports[count..].iter_mut().for_each(|report| report.detail.insert_str(0, prefix));
+        for report in &mut self.reports[count..] {
+            report.detail = abridged(&format!("{prefix}{}", report.detail), MAX_MESSAGE_BYTES);
+        }
     }
 
     pub fn has_errors(&self) -> bool {
@@ -334,21 +342,21 @@ impl Reports {
         let dropped = self.reports.len().saturating_sub(MAX_SHOWN);
         self.reports.truncate(MAX_SHOWN);
         let hidden = self.hide_sensitive_defaults(sources);
-        let mut secrets = secrets.to_vec();
-        if !self.reports.is_empty() {
-            secrets.extend(sources.texts().flat_map(text::literal_secrets).map(str::to_owned));
+        if self.reports.is_empty() {
+            return Vec::new();
         }
-        let secrets = &secrets;
+        let literals = sources.texts().flat_map(text::literal_secrets);
+        let redactor = Redactor::new(secrets.iter().map(String::as_str).chain(literals));
         let mut shown: Vec<Diagnostic> = self
             .reports
             .into_iter()
             .map(|report| Diagnostic {
                 severity: report.severity,
                 rule: report.rule,
-                summary: redact(text::plain(&report.summary), secrets),
-                detail: redact(text::plain(&report.detail), secrets),
+                summary: redactor.message(text::plain(&report.summary)),
+                detail: redactor.message(text::plain(&report.detail)),
                 place: report.site.map(|site| {
-                    let mut place = redact_place(sources.place(site), secrets);
+                    let mut place = redactor.place(sources.place(site));
                     // An undeclared variable cannot be marked sensitive, so assume that it is.
                     if report.rule == SpecRule::VariableUndeclared || hidden.contains(&site) {
                         place.hide();
@@ -370,29 +378,41 @@ impl Reports {
     }
 }
 
-fn redact(text: String, secrets: &[String]) -> String {
-    let mut text = text;
-    for secret in secrets.iter().filter(|secret| secret.chars().count() >= MIN_SECRET_LEN) {
-        // A message may quote only the start of a long value, or escape its control characters.
-        for form in [secret.clone(), text::plain(secret), text::quoted(secret).trim_matches(['"', '…']).to_owned()] {
+/// The forms in which secrets can appear in diagnostics.
+#[derive(Default)]
+struct Redactor<'a> {
+    in_messages: Vec<String>,
+    in_snippets: Vec<&'a str>,
+}
+
+impl<'a> Redactor<'a> {
+    fn new(secrets: impl Iterator<Item = &'a str>) -> Self {
+        let is_long_enough = |text: &&str| text.chars().count() >= MIN_SECRET_LEN;
+        let mut redactor = Self::default();
+        for secret in secrets.filter(is_long_enough) {
+            // A message may quote only the start of a long value, or escape its control characters.
+            let quoted = text::quoted(secret).trim_matches(['"', '…']).to_owned();
+            redactor.in_messages.extend([secret.to_owned(), text::plain(secret), quoted]);
+            redactor.in_snippets.extend(secret.lines().filter(is_long_enough).map(str::trim));
+        }
+        redactor.in_messages.dedup();
+        redactor
+    }
+
+    fn message(&self, mut text: String) -> String {
+        for form in &self.in_messages {
             if text.contains(form.as_str()) {
                 text = text.replace(form.as_str(), REDACTED);
             }
         }
+        text
     }
-    text
-}
 
-/// Hides the entire snippet if it contains a secret, because the label would reveal the secret's length.
-fn redact_place(mut place: Place, secrets: &[String]) -> Place {
-    let lines_of = |secret: &String| secret.lines().map(str::to_owned).collect::<Vec<_>>();
-    let contains_secret = secrets
-        .iter()
-        .flat_map(lines_of)
-        .filter(|line| line.chars().count() >= MIN_SECRET_LEN)
-        .any(|line| place.snippet.contains(line.trim()));
-    if contains_secret {
-        place.hide();
+    /// Hides the entire snippet if it contains a secret, because the label would reveal the secret's length.
+    fn place(&self, mut place: Place) -> Place {
+        if self.in_snippets.iter().any(|line| place.snippet.contains(*line)) {
+            place.hide();
+        }
+        place
     }
-    place
 }

@@ -6,6 +6,7 @@
 //! `modules/etcd`.
 
 mod as_text;
+mod brief;
 pub(crate) mod escape;
 mod feature;
 mod fixes;
@@ -29,10 +30,12 @@ pub(crate) mod sensitive;
 mod shell;
 mod sizes;
 pub(crate) mod timestamp;
+mod value_count;
 mod verification;
 mod version;
 
 pub(crate) use as_text::stored_as_text;
+pub(crate) use brief::{abridged, some_of};
 pub(crate) use feature::MissingFeature;
 pub(crate) use fixes::{ConstFix, Fix, FixStep, HostAction, Invocation, SpecEdit, const_fix, fix, mention, quorate};
 pub use go_duration::GoDuration;
@@ -52,5 +55,6 @@ pub use secrets::{HIDDEN, is_secret, without_secrets};
 pub use shell::{shell_word, shell_words};
 pub use sizes::{Age, Bytes, Span, SpanError};
 pub use timestamp::Timestamp;
+pub(crate) use value_count::{TooManyValues, ValueCount};
 pub use verification::Verification;
 pub use version::{Minor, Version, VersionError};

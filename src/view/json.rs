@@ -7,8 +7,9 @@ use serde_json::Value;
 use crate::erased::Order as _;
 use crate::plan::model::{Plan, Refusal};
 use crate::units::escape::escape_json;
-use crate::units::{Problem, RuleId};
+use crate::units::{Problem, RuleId, abridged};
 use crate::view::output::Output;
+use crate::view::plans::refusal::MAX_ERROR_BYTES;
 
 /// The format version of all objects in this file.
 pub const JSON_FORMAT: u32 = 1;
@@ -42,8 +43,8 @@ pub fn stale_json(differences: &[String]) -> Value {
 
 /// Renders any other error.
 pub fn error_json(problem: &Problem<RuleId>) -> Value {
-    Output::Error { cluster: None, rule: Some(problem.rule.as_str()), message: &problem.observed, todo: &problem.fixes }
-        .to_value()
+    let message = &abridged(&problem.observed, MAX_ERROR_BYTES);
+    Output::Error { cluster: None, rule: Some(problem.rule.as_str()), message, todo: &problem.fixes }.to_value()
 }
 
 /// Serializes a value as one terminal-safe line, including the newline.

@@ -11,7 +11,7 @@ use crate::cli::screen::Format;
 use crate::cli::{session, specs, values};
 use crate::spec::{self, did_you_mean, quoted};
 use crate::units::escape::{escape_json, escape_lines};
-use crate::units::listed;
+use crate::units::some_of;
 use crate::view::{TerminalKind, json_line, outputs};
 
 /// Show the values of the spec's outputs, without contacting any host.
@@ -58,7 +58,7 @@ fn run(args: &OutputArgs, context: &Context) -> Result<Exit, Failure> {
         let hint = match did_you_mean(name, names()) {
             Some(near) => format!("did you mean {near}?"),
             None if all.is_empty() => "it has no output blocks".to_owned(),
-            None => format!("it has {}", listed(names())),
+            None => format!("it has {}", some_of(names())),
         };
         return Err(Failure::Usage(format!("the spec has no output {}; {hint}", quoted(name))));
     };

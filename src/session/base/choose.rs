@@ -1,21 +1,9 @@
 //! Selects a cluster from the spec.
 
-use crate::units::ClusterName;
+use crate::units::{ClusterName, some_of};
 
 /// The minimum similarity for a "did you mean" suggestion.
 const MIN_SIMILARITY: f64 = 0.7;
-
-/// The maximum number of names in a message.
-const MAX_LISTED: usize = 12;
-
-/// Lists names, and counts those beyond the first few.
-pub(in crate::session) fn some_of<'a>(mut names: impl Iterator<Item = &'a str>) -> String {
-    let listed = names.by_ref().take(MAX_LISTED).collect::<Vec<_>>().join(", ");
-    match names.count() {
-        0 => listed,
-        more => format!("{listed} and {more} more"),
-    }
-}
 
 /// Returns the named cluster, or the only one. Otherwise, the error lists the declared clusters.
 pub fn choose_cluster<'a>(declared: &'a [ClusterName], wanted: Option<&str>) -> Result<&'a ClusterName, String> {

@@ -2,7 +2,7 @@
 
 use crate::erased::Order as _;
 use crate::plan::model::Refusal;
-use crate::units::{Fix, Problem, RuleId, fix};
+use crate::units::{Fix, Problem, RuleId, abridged, fix};
 use crate::view::plans::merge::{Merged, group_by, merge};
 use crate::view::plans::step::diff_tone;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
@@ -139,9 +139,13 @@ pub(crate) fn failure_text(problem: &Problem<RuleId>, style: Style) -> String {
     error_text(&problem.observed, &problem.fixes, Some(problem.rule.as_str()), style)
 }
 
+/// About one screen. It leaves space for the end of a log.
+pub(in crate::view) const MAX_ERROR_BYTES: usize = 4000;
+
 /// Renders an error and its fixes.
 pub fn error_text(message: &str, fixes: &[Fix], rule: Option<&str>, style: Style) -> String {
     let mut page = Page::new(style);
+    let message = abridged(message, MAX_ERROR_BYTES);
     let mut lines = message.lines();
     page.hanging(0, Tone::Bad, "Error:", lines.next().unwrap_or("no message"));
     for line in lines {

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use globset::Glob;
 
 use crate::drift::sweep::Shard;
-use crate::session::base::choose::{alternatives, choose_cluster, is_glob, some_of};
+use crate::session::base::choose::{alternatives, choose_cluster, is_glob};
 use crate::spec::quoted;
-use crate::units::ClusterName;
+use crate::units::{ClusterName, some_of};
 
 /// Conditions that a cluster must all meet. Without any, every cluster is selected.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
