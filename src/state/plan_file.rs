@@ -7,12 +7,11 @@ use std::io::Read as _;
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::{Path, PathBuf};
 
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::atomic_file::{self, WriteMode};
-use crate::erased::json;
 use crate::plan::commands::fleet::FleetPlan;
 use crate::plan::model::{PLAN_FORMAT, Plan};
 use crate::units::{Bytes, Fix, Sha256, fix, quorate};
@@ -159,11 +158,11 @@ pub fn check_place(path: &Path) -> Result<(), PlanFileError> {
         Err(PlanFileError::TooLarge { .. }) => return refused("the existing file is not a saved plan"),
         Err(_) => return Ok(()),
     };
-    let is_plan = |file: &Value| matches!(file.get("type").and_then(Value::as_str), Some(FILE_TYPE | FLEET_FILE_TYPE));
+    let is_plan = |kind: Option<String>| matches!(kind.as_deref(), Some(FILE_TYPE | FLEET_FILE_TYPE));
     // A truncated plan counts too.
     let has_prefix = |kind: &str| existing.starts_with(format!("{{\"type\":\"{kind}\"").as_bytes());
     let has_plan_prefix = has_prefix(FILE_TYPE) || has_prefix(FLEET_FILE_TYPE);
-    if existing.is_empty() || has_plan_prefix || serde_json::from_slice(&existing).as_ref().is_ok_and(is_plan) {
+    if existing.is_empty() || has_plan_prefix || file_type(&existing).is_ok_and(is_plan) {
         Ok(())
     } else {
         refused("the existing file is not a saved plan")
@@ -219,7 +218,7 @@ pub(crate) fn load_any(path: &Path) -> Result<Saved, PlanFileError> {
     if bytes.iter().all(u8::is_ascii_whitespace) {
         return Err(PlanFileError::Empty { path: owned() });
     }
-    let envelope: Value = serde_json::from_slice(&bytes).map_err(|error| {
+    let kind = file_type(&bytes).map_err(|error| {
         if error.is_eof() {
             PlanFileError::CutShort { path: owned(), line: error.line(), column: error.column() }
         } else {
@@ -227,29 +226,46 @@ pub(crate) fn load_any(path: &Path) -> Result<Saved, PlanFileError> {
         }
     })?;
     let not_a_plan = |reason: String| PlanFileError::NotAPlan { path: owned(), reason };
-    match envelope.get("type").and_then(Value::as_str) {
-        Some(FILE_TYPE) => open_envelope(envelope, &bytes, path).map(Saved::One),
-        Some(FLEET_FILE_TYPE) => open_envelope(envelope, &bytes, path).map(Saved::Fleet),
+    match kind.as_deref() {
+        Some(FILE_TYPE) => open_envelope(&bytes, path).map(Saved::One),
+        Some(FLEET_FILE_TYPE) => open_envelope(&bytes, path).map(Saved::Fleet),
         // For example the output of `show -json`, which is meant for other programs.
         Some(other) => Err(not_a_plan(format!("its type is \"{other}\", not \"{FILE_TYPE}\""))),
         None => Err(not_a_plan(format!("it has no \"type\": \"{FILE_TYPE}\""))),
     }
 }
 
-fn open_envelope<T>(mut envelope: Value, bytes: &[u8], path: &Path) -> Result<T, PlanFileError>
+/// Returns the `type` of a JSON file, and skips all else. A tree of its values could take 100 times its size.
+fn file_type(bytes: &[u8]) -> serde_json::Result<Option<String>> {
+    #[derive(Deserialize)]
+    struct Typed {
+        r#type: Option<String>,
+    }
+    if !bytes.trim_ascii_start().starts_with(b"{") {
+        return serde_json::from_slice(bytes).map(|IgnoredAny| None);
+    }
+    match serde_json::from_slice::<Typed>(bytes) {
+        Err(error) if error.is_data() => Ok(None),
+        parsed => parsed.map(|typed| typed.r#type),
+    }
+}
+
+/// The fields of an envelope whose type and format are known.
+#[derive(Deserialize)]
+struct Contents<T> {
+    sha256: Sha256,
+    plan: T,
+}
+
+fn open_envelope<T>(bytes: &[u8], path: &Path) -> Result<T, PlanFileError>
 where
     T: Serialize + DeserializeOwned,
 {
     let owned = || path.to_owned();
-    check_format(&envelope, path)?;
+    check_format(bytes, path)?;
     let damaged = |reason: String| PlanFileError::Damaged { path: owned(), reason };
-    let says: Sha256 = envelope
-        .get("sha256")
-        .and_then(Value::as_str)
-        .and_then(|text| text.parse().ok())
-        .ok_or_else(|| damaged("it has no \"sha256\"".to_owned()))?;
-    let raw = envelope.get_mut("plan").map(Value::take).ok_or_else(|| damaged("it has no \"plan\"".to_owned()))?;
-    let plan = json::from_value::<T>(&raw).map_err(|error| damaged(error.to_string()))?;
+    let Contents::<T> { sha256: says, plan } =
+        serde_json::from_slice(bytes).map_err(|error| damaged(error.to_string()))?;
     // The digest covers the stored bytes, whichever release wrote them. The digest of the re-serialized plan is a
     // fallback for a file that a tool such as jq has reformatted.
     let is = digest(&plan);
@@ -257,7 +273,8 @@ where
         return Err(PlanFileError::Edited { path: owned(), is, says });
     }
     let reserialized = serde_json::to_value(&plan).map_err(|error| damaged(error.to_string()))?;
-    if !is_subset(&raw, &reserialized) {
+    let stored: Contents<Value> = serde_json::from_slice(bytes).map_err(|error| damaged(error.to_string()))?;
+    if !is_subset(&stored.plan, &reserialized) {
         return Err(damaged("it has a field or value that this version of quorate does not recognize".to_owned()));
     }
     Ok(plan)
@@ -285,9 +302,13 @@ pub(crate) fn is_subset(stored: &Value, reserialized: &Value) -> bool {
     }
 }
 
-fn check_format(envelope: &Value, path: &Path) -> Result<(), PlanFileError> {
+fn check_format(bytes: &[u8], path: &Path) -> Result<(), PlanFileError> {
+    #[derive(Deserialize)]
+    struct Versioned {
+        format: u64,
+    }
     let path = path.to_owned();
-    match envelope.get("format").and_then(Value::as_u64) {
+    match serde_json::from_slice::<Versioned>(bytes).ok().map(|versioned| versioned.format) {
         Some(found) if found == u64::from(PLAN_FORMAT) => Ok(()),
         Some(found) if found < u64::from(PLAN_FORMAT) => Err(PlanFileError::OlderFormat { path, seen: found }),
         Some(found) => Err(PlanFileError::NewerFormat { path, seen: found }),
