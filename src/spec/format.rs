@@ -4,9 +4,15 @@
 
 use super::diagnostic::{Diagnostic, Reports};
 use super::parse;
+use super::rule::SpecRule;
 use super::scan::{self, Token, TokenKind};
 use super::source::{self, Shown, Sources};
 use super::text::graphemes;
+
+/// The maximum number of spaces that alignment adds to a file. One long line widens all lines that are aligned with it.
+const MAX_PADDING: usize = 16 * 1024 * 1024;
+
+struct TooMuchPadding;
 
 /// Decodes a file's contents as UTF-8. Error locations have no file name.
 pub fn text_of(bytes: Vec<u8>) -> Result<String, Vec<Diagnostic>> {
@@ -28,7 +34,7 @@ fn format_on_current_stack(text: &str) -> Result<String, Vec<Diagnostic>> {
     let unmarked = text.strip_prefix('\u{feff}').unwrap_or(text);
     let plain = unmarked.replace("\r\n", "\n");
     let before = parse_body(&plain)?;
-    let formatted = format_tokens(&plain);
+    let formatted = format_tokens(&plain).map_err(|TooMuchPadding| padding_error())?;
     let after = parse_body(&formatted)?;
     if before != after || significant_tokens(&plain) != significant_tokens(&formatted) {
         return Err(vec![Diagnostic::internal(
@@ -38,6 +44,18 @@ fn format_on_current_stack(text: &str) -> Result<String, Vec<Diagnostic>> {
         )]);
     }
     Ok(if unmarked.contains("\r\n") { formatted.replace('\n', "\r\n") } else { formatted })
+}
+
+fn padding_error() -> Vec<Diagnostic> {
+    let detail = format!(
+        "Aligning its lines would add more than {} MB of spaces. Put blank lines around its longest line.",
+        MAX_PADDING / 1024 / 1024
+    );
+    let mut sources = Sources::default();
+    let file = sources.add("", "", Shown::No);
+    let mut reports = Reports::default();
+    reports.error(SpecRule::Limits, sources.whole(file), "File too large to format", detail);
+    reports.finish(&sources, &[])
 }
 
 fn parse_body(text: &str) -> Result<hcl::Body, Vec<Diagnostic>> {
@@ -82,7 +100,7 @@ fn width(text: &str) -> usize {
     graphemes(text).count()
 }
 
-fn format_tokens(text: &str) -> String {
+fn format_tokens(text: &str) -> Result<String, TooMuchPadding> {
     let tokens = scan::scan(text).tokens;
     let mut levels = Vec::new();
     let mut lines: Vec<Line> = tokens
@@ -95,8 +113,9 @@ fn format_tokens(text: &str) -> String {
     while lines.last().is_some_and(Line::is_blank) {
         lines.pop();
     }
-    align_assignments(&mut lines);
-    align_comments(&mut lines);
+    let mut spaces_left = MAX_PADDING;
+    align_assignments(&mut lines, &mut spaces_left)?;
+    align_comments(&mut lines, &mut spaces_left)?;
     let mut out = String::new();
     for line in &lines {
         if !line.is_blank() {
@@ -111,7 +130,7 @@ fn format_tokens(text: &str) -> String {
         }
         out.push('\n');
     }
-    out
+    Ok(out)
 }
 
 /// Returns the number of opening brackets minus the number of closing brackets.
@@ -200,22 +219,29 @@ fn needs_space(text: &str, tokens: &[Token], index: usize) -> bool {
 }
 
 /// Aligns the `=` of consecutive assignment lines.
-fn align_assignments(lines: &mut [Line]) {
+fn align_assignments(lines: &mut [Line], spaces_left: &mut usize) -> Result<(), TooMuchPadding> {
     for run in lines.chunk_by_mut(|a, b| a.assign.is_some() && b.assign.is_some()) {
         let widest = run.iter().map(Line::lead_width).max().unwrap_or(0);
         for line in run {
-            let missing = " ".repeat(widest - line.lead_width());
+            let missing = padding(widest - line.lead_width(), spaces_left)?;
             line.lead.push_str(&missing);
         }
     }
+    Ok(())
 }
 
-fn align_comments(lines: &mut [Line]) {
+fn align_comments(lines: &mut [Line], spaces_left: &mut usize) -> Result<(), TooMuchPadding> {
     for run in lines.chunk_by_mut(|a, b| a.comment.is_some() && b.comment.is_some()) {
         let widest = run.iter().map(Line::code_width).max().unwrap_or(0);
         for line in run {
-            let missing = " ".repeat(widest - line.code_width());
+            let missing = padding(widest - line.code_width(), spaces_left)?;
             line.assign.as_mut().unwrap_or(&mut line.lead).push_str(&missing);
         }
     }
+    Ok(())
+}
+
+fn padding(count: usize, spaces_left: &mut usize) -> Result<String, TooMuchPadding> {
+    *spaces_left = spaces_left.checked_sub(count).ok_or(TooMuchPadding)?;
+    Ok(" ".repeat(count))
 }

@@ -7,10 +7,29 @@ use super::mismatch::Step;
 use crate::erased::json;
 use crate::spec::number::Number;
 use crate::spec::value::Value;
+use crate::units::{TooManyValues, ValueCount};
 
 /// `serde_json` rejects JSON that is nested more than 128 levels deep.
 pub fn is_too_deep(error: &serde_json::Error) -> bool {
     error.to_string().starts_with("recursion limit")
+}
+
+/// Counts the values of a text without decoding them. The text need not be valid.
+pub fn check_size(text: &str) -> Result<(), TooManyValues> {
+    let bytes = text.as_bytes();
+    let mut count = ValueCount::default();
+    let mut at = 0;
+    while let Some(byte) = bytes.get(at) {
+        // One of these precedes each element.
+        if matches!(byte, b'[' | b'{' | b',') {
+            count.add_values(1)?;
+        }
+        if *byte == b'{' {
+            count.add_map()?;
+        }
+        at = if *byte == b'"' { end_of_string(bytes, at) } else { at + 1 };
+    }
+    Ok(())
 }
 
 /// Decodes text that `serde_json` has accepted. It works on the text itself so that numbers keep their full precision.

@@ -62,6 +62,6 @@ pub(crate) use load::{
 };
 pub use rule::{RULES, SpecRule};
 pub use sensitive::without_values;
-pub(crate) use source::{read_data, read_pipe};
+pub(crate) use source::{MAX_FILE_BYTES, read_data, read_pipe};
 pub use takes::{OptionName, Takes};
 pub use text::{did_you_mean, quoted};

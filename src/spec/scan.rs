@@ -12,6 +12,9 @@ use crate::units::escape::Hidden;
 
 /// The maximum nesting depth of brackets, blocks and templates. The parser's own limit is 64.
 pub const MAX_NESTING: usize = 48;
+/// The maximum number of keys in one `{ … }` value. The parser compares each key with all earlier ones.
+const MAX_KEYS: isize = 10_000;
+
 /// Scanning stops after this many errors in one file, because further errors are noise.
 const MAX_ERRORS: usize = 20;
 
@@ -65,6 +68,8 @@ enum Mode {
     Bracket {
         byte: u8,
         at: usize,
+        /// The number of keys so far, if it opens a map.
+        keys: Option<isize>,
     },
     /// Inside `${` or `%{`.
     Interpolation {
@@ -158,7 +163,8 @@ impl Scanner<'_> {
                 let at = self.at;
                 self.token(TokenKind::Open(c as u8), 1);
                 self.at = at;
-                self.enter(Mode::Bracket { byte: c as u8, at });
+                let keys = (c == '{' && (self.is_in_value() || !self.opens_block(at))).then_some(0);
+                self.enter(Mode::Bracket { byte: c as u8, at, keys });
                 self.at = (self.at + 1).min(self.text.len());
             }
             '}' | ']' | ')' => self.close(c as u8),
@@ -178,12 +184,36 @@ impl Scanner<'_> {
         }
         // "~" strips the whitespace next to a template's braces.
         if "=<>+-*/%!?:,.&|".contains(c) || (c == '~' && self.template.is_some()) {
+            self.count_key(c);
             return self.token(TokenKind::Operator, 1);
         }
         let range = self.at..self.at + c.len_utf8();
         self.at = range.end;
         let (rule, summary, detail) = describe_stray(c);
         self.fault(rule, range, summary, detail);
+    }
+
+    fn is_in_value(&self) -> bool {
+        !matches!(self.modes.last(), None | Some(Mode::Bracket { byte: b'{', keys: None, .. }))
+    }
+
+    /// Counts the keys of the innermost map by the operators that follow them.
+    fn count_key(&mut self, operator: char) {
+        let Some(Mode::Bracket { at, keys: Some(keys), .. }) = self.modes.last_mut() else { return };
+        match operator {
+            '=' | ':' => *keys += 1,
+            // The ":" of a conditional follows no key.
+            '?' => *keys -= 1,
+            _ => {}
+        }
+        if *keys > MAX_KEYS {
+            let brace = *at..*at + 1;
+            let detail = format!(
+                "A map in HCL can have at most {MAX_KEYS} keys. Put a larger one in a JSON file, and read it with \
+                 jsondecode(file(…)) or -var-file."
+            );
+            self.fault(SpecRule::Limits, brace, "Map too large", detail);
+        }
     }
 
     fn line_comment(&mut self) {
@@ -322,7 +352,7 @@ impl Scanner<'_> {
                 self.mismatched_bracket(format!("This {:?} has no matching opening bracket.", byte as char));
                 self.token(TokenKind::Close(byte), 1);
             }
-            Some(Mode::Bracket { byte: open, at }) => {
+            Some(Mode::Bracket { byte: open, at, .. }) => {
                 let open = *open;
                 let at = *at;
                 let line = self.text[..at].matches('\n').count() + 1;
@@ -370,7 +400,7 @@ impl Scanner<'_> {
         }
         for mode in std::mem::take(&mut self.modes) {
             match mode {
-                Mode::Bracket { byte, at } => {
+                Mode::Bracket { byte, at, .. } => {
                     let detail = self.unclosed_bracket(byte, at);
                     let summary = if byte == b'{' { "Unclosed block" } else { "Unclosed bracket" };
                     self.fault(SpecRule::Syntax, at..at + 1, summary, detail);

@@ -11,13 +11,16 @@ use hcl_edit::structure::{Block, Body, Structure};
 use super::eval::site_of;
 use super::mismatch::name_of;
 use super::names::{intended_name, suggestion, unknown_argument_hint};
-use crate::spec::diagnostic::Failed;
+use crate::spec::diagnostic::{Failed, MAX_SHOWN};
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
 use crate::spec::source::{FileId, Site};
 use crate::spec::text;
 use crate::spec::value::Value;
 use crate::units::escape::Hidden;
+
+/// How many unknown names of a block are treated as the known name that they resemble.
+const MAX_GUESSES: usize = 50;
 
 /// A value with its source location.
 #[derive(Debug, Clone)]
@@ -80,7 +83,10 @@ impl<'a> Section<'a> {
     /// Reports all unsupported attributes and blocks.
     pub fn expect(&self, cx: &mut Cx) {
         let known = self.known;
+        let before = cx.reports.count();
         for structure in self.body {
+            // A hint is slow to find, and an error beyond the first ones is only counted.
+            let is_shown = cx.reports.count() - before < MAX_SHOWN;
             match structure {
                 Structure::Attribute(attribute) => {
                     let name = attribute.key.as_str();
@@ -88,10 +94,11 @@ impl<'a> Section<'a> {
                         let site = site_of(self.file, &attribute.key, self.site);
                         // Its value may have errors too. A misspelled attribute is evaluated later, under its intended
                         // name.
-                        if intended_name(name, known.attributes).is_none() {
+                        if is_shown && intended_name(name, known.attributes).is_none() {
                             let _ = cx.eval(self.file, &attribute.value);
                         }
-                        let hint = unknown_argument_hint(name, known, self.what, cx);
+                        let hint =
+                            if is_shown { unknown_argument_hint(name, known, self.what, cx) } else { String::new() };
                         cx.reports.error(
                             SpecRule::UnknownSetting,
                             site,
@@ -104,7 +111,9 @@ impl<'a> Section<'a> {
                     let name = block.ident.as_str();
                     if !known.blocks.contains(&name) {
                         let site = site_of(self.file, &block.ident, self.site);
-                        let hint = if known.attributes.contains(&name) {
+                        let hint = if !is_shown {
+                            String::new()
+                        } else if known.attributes.contains(&name) {
                             format!("{name} is an argument. Write {name} = …")
                         } else {
                             suggestion(name, "nested blocks", known.blocks, self.what)
@@ -165,10 +174,18 @@ impl<'a> Section<'a> {
     }
 
     pub fn blocks(&self, name: &str) -> Vec<&'a Block> {
-        let has_name = |block: &&Block| {
-            block.has_ident(name) || intended_name(block.ident.as_str(), self.known.blocks) == Some(name)
-        };
-        self.body.blocks().filter(has_name).collect()
+        let mut blocks = Vec::new();
+        let mut guesses = 0;
+        for block in self.body.blocks() {
+            let written = block.ident.as_str();
+            if written == name {
+                blocks.push(block);
+            } else if guesses < MAX_GUESSES && !self.known.blocks.contains(&written) {
+                guesses += 1;
+                blocks.extend((intended_name(written, self.known.blocks) == Some(name)).then_some(block));
+            }
+        }
+        blocks
     }
 
     /// Returns the single block called `name`, and reports any duplicates.
@@ -190,6 +207,8 @@ impl<'a> Section<'a> {
         let misspelled = || {
             self.body
                 .attributes()
+                .filter(|attribute| !self.known.attributes.contains(&attribute.key.as_str()))
+                .take(MAX_GUESSES)
                 .find(|attribute| intended_name(attribute.key.as_str(), self.known.attributes) == Some(name))
         };
         self.body.get_attribute(name).or_else(misspelled).map(|attribute| &attribute.value)

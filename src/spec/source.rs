@@ -1,5 +1,6 @@
 //! Source files and locations in them.
 
+use std::cell::OnceCell;
 use std::io::{ErrorKind, Read as _};
 use std::ops::Range;
 use std::os::unix::fs::FileTypeExt as _;
@@ -50,6 +51,8 @@ struct SourceFile {
     name: String,
     text: String,
     shown: Shown,
+    /// The offset of each newline. Only errors need them.
+    newlines: OnceCell<Vec<usize>>,
 }
 
 /// All sources that were read, kept for rendering diagnostics at the end.
@@ -60,7 +63,7 @@ pub struct Sources {
 
 impl Sources {
     pub fn add(&mut self, name: impl Into<String>, text: impl Into<String>, shown: Shown) -> FileId {
-        self.files.push(SourceFile { name: name.into(), text: text.into(), shown });
+        self.files.push(SourceFile { name: name.into(), text: text.into(), shown, newlines: OnceCell::new() });
         FileId(self.files.len() - 1)
     }
 
@@ -95,8 +98,9 @@ impl Sources {
 
     /// Returns the 1-based line number of a byte offset.
     pub fn line_of(&self, file: FileId, offset: usize) -> usize {
-        let text = self.text(file).as_bytes();
-        text[..offset.min(text.len())].iter().filter(|byte| **byte == b'\n').count() + 1
+        let source = &self.files[file.0];
+        let newlines = source.newlines.get_or_init(|| memchr::memchr_iter(b'\n', source.text.as_bytes()).collect());
+        newlines.partition_point(|newline| *newline < offset) + 1
     }
 
     /// Describes the line of `site` for a message about the file `from`. Includes the file name if `site` is in a

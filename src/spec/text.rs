@@ -53,10 +53,18 @@ pub fn did_you_mean<'a>(input: &str, known: impl IntoIterator<Item = &'a str>) -
         return None;
     }
     let input_folded = input.to_lowercase().replace('-', "_");
+    let length = input_folded.chars().count();
+    let max_distance = |name: &str| 1 + name.len().min(input.len()) / 5;
+    // The distance is slow to compute. It is at least the difference in length, and at least the number of missing letters.
+    let has_similar_length =
+        |name: &&str| name.chars().take(2 * MAX_QUOTE_CHARS).count().abs_diff(length) <= max_distance(name);
     known
         .into_iter()
-        .map(|name| (strsim::damerau_levenshtein(&input_folded, &name.to_lowercase().replace('-', "_")), name))
-        .filter(|(distance, name)| *distance <= 1 + name.len().min(input.len()) / 5 && *distance < input.len())
+        .filter(has_similar_length)
+        .map(|name| (name.to_lowercase().replace('-', "_"), name))
+        .filter(|(folded, name)| input_folded.chars().filter(|c| !folded.contains(*c)).count() <= max_distance(name))
+        .map(|(folded, name)| (strsim::damerau_levenshtein(&input_folded, &folded), name))
+        .filter(|(distance, name)| *distance <= max_distance(name) && *distance < input.len())
         .min()
         .map(|(_, name)| name)
 }

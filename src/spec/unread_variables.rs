@@ -1,6 +1,9 @@
 //! Warns of variable files that Terraform would load by itself, and Quorate does not.
 
+use std::collections::BTreeMap;
 use std::path::Path;
+
+use serde::de::IgnoredAny;
 
 use crate::erased::{Order as _, json};
 use crate::spec::eval::Cx;
@@ -41,8 +44,8 @@ pub(super) fn warn(read: &[FileId], is_declared: impl Fn(&str) -> bool, cx: &mut
 fn variables_in(path: &Path) -> Option<Vec<String>> {
     path.metadata().ok().filter(|file| file.is_file() && file.len() <= MAX_FILE_BYTES)?;
     let text = String::from_utf8_lossy(&std::fs::read(path).ok()?).replace('\u{feff}', "");
-    if let Ok(serde_json::Value::Object(values)) = json::from_str(&text) {
-        return Some(values.into_iter().map(|(name, _)| name).collect());
+    if let Ok(values) = json::from_str::<BTreeMap<String, IgnoredAny>>(&text) {
+        return Some(values.into_keys().collect());
     }
     let mut names = Vec::new();
     let mut depth = 0;

@@ -11,6 +11,7 @@ pub(crate) use edit::{prepend_item, replace};
 use granit_parser::{Event, Parser, ScalarStyle};
 
 use crate::units::host_text::sanitize;
+use crate::units::{TooManyValues, ValueCount};
 
 const CORE_TAGS: &str = "tag:yaml.org,2002:";
 const MAX_DEPTH: usize = 64;
@@ -172,11 +173,20 @@ fn byte_span(text: &str, offsets: &[usize], value: &str, chars: &Range<usize>) -
     start..spelling.map_or(end.max(start), |raw| start + raw.len())
 }
 
+/// A key counts as a value, because it takes as much memory.
+fn count_node(node: &Node, count: &mut ValueCount) -> Result<(), TooManyValues> {
+    if matches!(node.kind, NodeKind::Map(_)) {
+        count.add_map()?;
+    }
+    count.add_values(1)
+}
+
 /// `offsets` has the byte offset of each character, if the document is read for editing.
 fn read(content: &str, offsets: Option<&[usize]>, follows_aliases: bool) -> Result<Option<Arc<Node>>, Error> {
     let mut open = Vec::<Open>::new();
     let mut anchors = BTreeMap::new();
     let mut root = None;
+    let mut count = ValueCount::default();
     let tag_of = |tag: &granit_parser::Tag| match tag.suffix_in_namespace(CORE_TAGS) {
         Some(suffix) => Tag::Core(suffix.into_owned()),
         None => Tag::Custom(tag.suffix().to_owned()),
@@ -219,6 +229,7 @@ fn read(content: &str, offsets: Option<&[usize]>, follows_aliases: bool) -> Resu
         if node.size > MAX_SIZE || node.depth > MAX_DEPTH {
             return Err(error("the document is too large or too deeply nested"));
         }
+        count_node(&node, &mut count).map_err(|excess| error(&format!("the document has {excess}")))?;
         if anchor != 0 {
             anchors.insert(anchor, node.clone());
         }

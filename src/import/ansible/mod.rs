@@ -17,7 +17,7 @@ pub(crate) use yaml::variable_file;
 
 use crate::erased::{CollectMap as _, Order as _};
 use crate::spec::{did_you_mean, quoted};
-use crate::units::listed;
+use crate::units::{Bytes, listed};
 
 /// The group that contains every host.
 const ALL: &str = "all";
@@ -25,6 +25,12 @@ const ALL: &str = "all";
 const UNGROUPED: &str = "ungrouped";
 /// The maximum number of hosts in an inventory, with ranges expanded.
 const MAX_HOSTS: usize = 100_000;
+
+/// The maximum size of all hosts and their variables, with ranges expanded.
+const MAX_EXPANDED: Bytes = Bytes::mebi(256);
+
+/// The approximate memory of a host or a variable, without its text.
+const ENTRY_BYTES: usize = 64;
 /// How deeply groups can be nested. It also ends a cycle.
 const MAX_DEPTH: usize = 64;
 const EXPORT_HINT: &str = "export the inventory with `ansible-inventory -i SOURCE --list >hosts.json`, and import that";
@@ -35,6 +41,15 @@ pub(crate) enum Variable {
     Null,
     /// A list, a map, or a value that Ansible Vault encrypted.
     Opaque,
+}
+
+impl Variable {
+    fn text_len(&self) -> usize {
+        match self {
+            Self::Text(text) => text.len(),
+            Self::Null | Self::Opaque => 0,
+        }
+    }
 }
 
 pub(crate) type Variables = BTreeMap<String, Variable>;
@@ -67,6 +82,7 @@ struct Group {
 pub(crate) struct AnsibleInventory {
     groups: BTreeMap<String, Group>,
     hosts: BTreeMap<String, Variables>,
+    expanded_bytes: u64,
 }
 
 /// What a file in `group_vars` or `host_vars` applies to.
@@ -100,6 +116,13 @@ impl AnsibleInventory {
     /// Adds the hosts of a pattern such as `etcd[1:3]:2222`.
     fn add_hosts(&mut self, group: &str, written: &str, variables: &Variables) -> Result<(), String> {
         let (names, port) = pattern::expand(written)?;
+        // Each host of a range gets its own copy of the variables.
+        let variable_bytes: usize =
+            variables.iter().map(|(name, value)| ENTRY_BYTES + name.len() + value.text_len()).sum();
+        self.expanded_bytes += names.len() as u64 * (ENTRY_BYTES + written.len() + variable_bytes) as u64;
+        if self.expanded_bytes > MAX_EXPANDED.0 {
+            return Err(format!("the inventory is larger than {MAX_EXPANDED} with its ranges expanded"));
+        }
         for name in names {
             // As in Ansible, the port counts only where the host first appears.
             let initial =

@@ -4,10 +4,16 @@ use std::net::Ipv6Addr;
 
 use super::MAX_HOSTS;
 
+/// Twice the length of the longest host name.
+const MAX_PATTERN_LEN: usize = 512;
+
 const LETTERS: &str = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
 /// Returns the host names of a pattern, and its port.
 pub fn expand(written: &str) -> Result<(Vec<String>, Option<String>), String> {
+    if written.len() > MAX_PATTERN_LEN {
+        return Err(format!("a host name or pattern can have at most {MAX_PATTERN_LEN} bytes"));
+    }
     let is_port = |port: &str| !port.is_empty() && port.bytes().all(|byte| byte.is_ascii_digit());
     let (mut rest, port) = match written.rsplit_once(':') {
         Some((host, port)) if is_port(port) && written.parse::<Ipv6Addr>().is_err() => (host, Some(port.to_owned())),

@@ -282,6 +282,11 @@ fn members(section: &Section, base: &ConnectionConfig, cx: &mut Cx) -> Vec<membe
         is_broken |= group.is_broken;
     }
     check_unique_names(&names, cx);
+    let present = members.iter().filter(|decoded| !decoded.is_absent).count();
+    if present > member::MEMBERS.max {
+        let detail = format!("The cluster has {present} members, but the limit is {}.", member::MEMBERS.max);
+        cx.reports.error(SpecRule::Limits, section.site, "Too many members", detail);
+    }
     if members.len() > 1
         && members.iter().all(|decoded| decoded.container_site.is_none())
         && let Some(site) = base.host_site()

@@ -23,7 +23,7 @@ pub const SCHEMA: Schema = Schema {
     blocks: &["connection"],
 };
 /// More members than this indicates a mistake in `for_each`. etcd recommends at most seven.
-const MEMBERS: Repeated = Repeated { plural: "members", example: "{ name = address }", max: 100 };
+pub const MEMBERS: Repeated = Repeated { plural: "members", example: "{ name = address }", max: 100 };
 const CLIENT_PORT: u16 = 2379;
 const PEER_PORT: u16 = 2380;
 

@@ -35,6 +35,9 @@ const RESERVED_OPTIONS: &[(&str, &str)] = &[
 ];
 const MAX_VALUE_LEN: usize = 4096;
 
+/// Several times the number of options that etcd has.
+const MAX_SETTINGS: usize = 500;
+
 /// Returns whether an etcd option is not allowed in `settings`, because the spec sets it elsewhere or must never set
 /// it.
 pub fn is_reserved_option(option: &str) -> bool {
@@ -56,7 +59,13 @@ pub fn read(
 ) -> BTreeMap<String, String> {
     let mut settings = BTreeMap::new();
     let mut sites = BTreeMap::new();
-    for (key, Placed { value, site }) in section.map("settings", cx).unwrap_or_default() {
+    let declared = section.map("settings", cx).unwrap_or_default();
+    if declared.len() > MAX_SETTINGS {
+        let detail = format!("settings has {} entries, but the limit is {MAX_SETTINGS}.", declared.len());
+        cx.reports.error(SpecRule::Limits, section.site_of_attribute("settings"), "Too many settings", detail);
+        return settings;
+    }
+    for (key, Placed { value, site }) in declared {
         if let Err((summary, reason)) = check_key(&key) {
             cx.reports.error(SpecRule::Value, site, summary, reason);
             continue;

@@ -132,7 +132,8 @@ impl Cx<'_> {
         {
             return Ok(result.clone());
         }
-        self.spend_reading(site, weight)?;
+        // The result can be as large as all inputs together, as in `concat(local.all, local.all, …)`.
+        self.spend_reading(site, if weight > MAX_WEIGHT { u64::MAX } else { weight })?;
         let result = compute(self, inputs.clone())?;
         self.spend(site, result.own_weight())?;
         self.budget.results.insert(site, (inputs, result.clone()));

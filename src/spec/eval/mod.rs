@@ -15,7 +15,7 @@ mod unused;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-pub use budget::Budget;
+pub use budget::{Budget, MAX_WEIGHT};
 use hcl_edit::expr::{Array, Expression, ForExpr, FuncCall, Object, ObjectKey};
 use hcl_edit::{Formatted, Span};
 pub use scope::{Each, Scope};

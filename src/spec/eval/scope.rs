@@ -28,6 +28,8 @@ pub struct Scope {
     pub each: Option<Each>,
     /// The directory of the spec or module, which is the value of `path.module`.
     pub module_path: String,
+    /// The variables that `templatefile` has passed.
+    pub template_variables: BTreeMap<String, Value>,
     bound: Vec<(String, Value)>,
 }
 
@@ -46,7 +48,8 @@ impl Scope {
     }
 
     pub fn lookup(&self, name: &str) -> Option<&Value> {
-        self.bound.iter().rev().find(|(bound, _)| bound == name).map(|(_, value)| value)
+        let innermost = self.bound.iter().rev().find(|(bound, _)| bound == name);
+        innermost.map(|(_, value)| value).or_else(|| self.template_variables.get(name))
     }
 
     pub fn bound_names(&self) -> impl Iterator<Item = &str> {

@@ -53,7 +53,7 @@ impl Evaluator<'_, '_> {
         inner.home.clone_from(&self.cx.home);
         inner.templates = self.cx.templates + 1;
         for (name, value) in variables {
-            inner.scope.bind(name.as_str(), value.clone().marked(secret));
+            inner.scope.template_variables.insert(name.clone(), value.clone().marked(secret));
         }
         let result = self.cx.budget.lend(&mut inner, |inner| {
             let file = sources.first();

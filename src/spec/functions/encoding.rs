@@ -22,6 +22,7 @@ pub const ALL: &[Function] = &[
     function("csvdecode", 1, Some(1), |call| table::decode(&call.text(0)?).map_err(|reason| argument_error(0, reason))),
     function("jsondecode", 1, Some(1), |call| {
         let text = without_bom(&call.text(0)?).to_owned();
+        json::check_size(&text)?;
         crate::erased::json::from_str::<serde_json::Value>(&text).map_err(|error| {
             let fault = if json::is_too_deep(&error) { "is nested too deeply" } else { "is not valid JSON" };
             argument_error(0, format!("The string {fault} (line {}, column {}).", error.line(), error.column()))

@@ -29,6 +29,7 @@ use crate::spec::number::Number;
 use crate::spec::rule::SpecRule;
 use crate::spec::source::Site;
 use crate::spec::value::Value;
+use crate::units::TooManyValues;
 
 /// The maximum length of a string that one call can produce.
 const MAX_TEXT: usize = 16 * 1024 * 1024;
@@ -86,6 +87,16 @@ pub struct CallError {
 
 fn argument_error(argument: usize, detail: impl Into<String>) -> CallError {
     CallError { argument: Some(argument), detail: detail.into() }
+}
+
+impl From<TooManyValues> for CallError {
+    fn from(error: TooManyValues) -> Self {
+        Self { argument: None, detail: too_large(&error) }
+    }
+}
+
+fn too_large(error: &TooManyValues) -> String {
+    format!("The result would have {error}.")
 }
 
 fn tables() -> impl Iterator<Item = &'static Function> {

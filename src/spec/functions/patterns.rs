@@ -5,6 +5,7 @@ use regex::{Captures, Match, Regex, RegexBuilder};
 use super::super::value::Value;
 use super::{Call, CallError, Function, argument_error, check_length, function, re2};
 use crate::erased::CollectMap as _;
+use crate::units::ValueCount;
 
 /// The memory limit for a compiled pattern. `.{1,1000}` needs more than 1 MB.
 const MAX_PATTERN_BYTES: usize = 4 * 1024 * 1024;
@@ -18,13 +19,29 @@ pub const ALL: &[Function] = &[
             .ok_or_else(|| argument_error(1, "The pattern did not match any part of the string."))?;
         Ok(captured(&pattern, &found))
     }),
-    function("regexall", 2, Some(2), |call| {
-        let pattern = capturing_pattern(call)?;
-        let text = call.text(1)?;
-        Ok(Value::list(pattern.captures_iter(&text).map(|found| captured(&pattern, &found)).collect()))
-    }),
+    function("regexall", 2, Some(2), regex_all),
     function("replace", 3, Some(3), replace),
 ];
+
+fn regex_all(call: &mut Call) -> Result<Value, CallError> {
+    let pattern = capturing_pattern(call)?;
+    let text = call.text(1)?;
+    let mut count = ValueCount::default();
+    let mut bytes = 0;
+    let mut matches = Vec::new();
+    for found in pattern.captures_iter(&text) {
+        count.add_values(found.len())?;
+        // Nested groups repeat the same text.
+        bytes += found.iter().skip(1).flatten().map(|group| group.len()).sum::<usize>();
+        check_length(bytes)?;
+        let value = captured(&pattern, &found);
+        if matches!(value, Value::Map(..)) {
+            count.add_map()?;
+        }
+        matches.push(value);
+    }
+    Ok(Value::list(matches))
+}
 
 /// A search string wrapped in slashes is a regular expression.
 fn replace(call: &mut Call) -> Result<Value, CallError> {

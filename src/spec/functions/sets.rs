@@ -1,5 +1,6 @@
 //! Functions on sets.
 
+use super::super::eval::MAX_WEIGHT;
 use super::super::shared::Items;
 use super::super::types::Type;
 use super::super::unify::common_type;
@@ -44,6 +45,15 @@ fn product(call: &mut Call) -> Result<Value, CallError> {
     let count = factors.iter().fold(1_usize, |count, items| count.saturating_mul(items.len()));
     if count.saturating_mul(factors.len()) > MAX_PRODUCT {
         return Err(CallError { argument: None, detail: format!("The result would have over {MAX_PRODUCT} values.") });
+    }
+    // Each row has its own copy of a string.
+    let weight_in_result = |items: &Vec<Value>| {
+        let weight: u64 = items.iter().map(|item| item.summary().weight).sum();
+        weight * count.checked_div(items.len()).unwrap_or(0) as u64
+    };
+    if factors.iter().map(weight_in_result).sum::<u64>() > MAX_WEIGHT {
+        let limit = MAX_WEIGHT / 1024 / 1024;
+        return Err(CallError { argument: None, detail: format!("The result would be larger than {limit} MB.") });
     }
     let combination = |mut number: usize| {
         let mut row = Vec::new();

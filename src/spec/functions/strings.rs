@@ -1,8 +1,11 @@
 //! String functions.
 
+use std::collections::BTreeSet;
+
 use super::super::text::graphemes;
 use super::super::value::Value;
 use super::{Call, CallError, Function, argument_error, check_length, function, strings_to_list};
+use crate::units::ValueCount;
 
 /// The maximum number of spaces that `indent` adds to a line.
 const MAX_WIDTH: usize = 1000;
@@ -17,8 +20,10 @@ pub const ALL: &[Function] = &[
         let separator = call.text(0)?;
         let text = call.text(1)?;
         if separator.is_empty() {
+            ValueCount::default().add_values(text.chars().count())?;
             return Ok(strings_to_list(text.chars().map(String::from)));
         }
+        ValueCount::default().add_values(text.split(separator.as_str()).count())?;
         Ok(strings_to_list(text.split(separator.as_str()).map(str::to_owned)))
     }),
     function("startswith", 2, Some(2), |call| Ok(call.text(0)?.starts_with(&call.text(1)?).into())),
@@ -27,8 +32,9 @@ pub const ALL: &[Function] = &[
     function("title", 1, Some(1), |call| Ok(title(&call.text(0)?).into())),
     function("trim", 2, Some(2), |call| {
         let text = call.text(0)?;
-        let cut = call.text(1)?;
-        Ok(text.trim_matches(|c| cut.contains(c)).into())
+        let mut cut = BTreeSet::new();
+        cut.extend(call.text(1)?.chars());
+        Ok(text.trim_matches(|c| cut.contains(&c)).into())
     }),
     function("trimprefix", 2, Some(2), |call| {
         let text = call.text(0)?;

@@ -3,9 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use super::too_large;
 use crate::erased::CollectMap as _;
 use crate::spec::text;
 use crate::spec::value::Value;
+use crate::units::ValueCount;
 
 /// In order of precedence, if the header has equally many of each.
 const DELIMITERS: [(u8, &str); 3] = [(b',', "commas"), (b';', "semicolons"), (b'\t', "tabs")];
@@ -102,12 +104,14 @@ fn rows(content: &str, delimiter: u8) -> Result<Vec<Row>, String> {
         .flexible(true)
         .from_reader(content.as_bytes());
     let mut rows = Vec::new();
+    let mut count = ValueCount::default();
     for cells in reader.records() {
         let cells = cells.map_err(|error| format!("The text is not valid CSV: {error}."))?;
         // A record's position is before the empty lines that precede it.
         let (line, start) = cells.position().map_or((1, 0), |at| (at.line() as usize, at.byte() as usize));
         let skipped = content.as_bytes().iter().skip(start).take_while(|byte| **byte == b'\n').count();
         if cells.iter().any(|cell| !cell.trim().is_empty()) {
+            count.add_values(cells.len()).and_then(|()| count.add_map()).map_err(|error| too_large(&error))?;
             rows.push(Row { line: line + skipped, cells });
         }
     }

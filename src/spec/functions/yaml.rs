@@ -50,9 +50,9 @@ fn value_of(node: &Node) -> Result<Value, Error> {
                 match (key.plain(), value_of(value)?) {
                     (Some("<<"), Value::Map(merged, _)) => items.extend(merged),
                     // The first map has precedence, and this map's own keys have it over all.
-                    (Some("<<"), _) if matches!(value.kind, NodeKind::List(_)) => {
-                        for map in value.items() {
-                            let Value::Map(merged, _) = value_of(map)? else { return Err(not_mergeable(map)) };
+                    (Some("<<"), Value::List(maps, _)) => {
+                        for (map, node) in maps.into_iter().zip(value.items()) {
+                            let Value::Map(merged, _) = map else { return Err(not_mergeable(node)) };
                             for (name, value) in merged {
                                 items.entry(name).or_insert(value);
                             }

@@ -73,7 +73,8 @@ pub fn declares_secrets<'a>(blocks: impl Iterator<Item = &'a Block>) -> bool {
 
 /// Collects the `variable` blocks, and reports duplicates and invalid names.
 pub fn declarations<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> Vec<Declaration<'a>> {
-    let mut found: Vec<Declaration> = Vec::new();
+    let mut found = Vec::new();
+    let mut sites = BTreeMap::new();
     for (file, block) in blocks {
         let section = Section::from_block(*file, block, "variable block", cx).checked_against(&SCHEMA, cx);
         let Some(name) = section.name_label(block, "Variable", "variable \"name\" { … }", cx) else { continue };
@@ -84,11 +85,12 @@ pub fn declarations<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> Vec<Decl
                 text::quoted(name)
             );
             cx.reports.error(SpecRule::Name, section.site, "Invalid variable name", detail);
-        } else if let Some(first) = found.iter().find(|other| other.name == name) {
-            let line = cx.sources.describe_line(*file, first.site);
+        } else if let Some(first) = sites.get(name) {
+            let line = cx.sources.describe_line(*file, *first);
             let detail = format!("A variable named {} was already declared on {line}.", text::quoted(name));
             cx.reports.error(SpecRule::Duplicate, section.site, "Duplicate variable declaration", detail);
         } else {
+            sites.insert(name, section.site);
             found.push(Declaration { name: name.to_owned(), file: *file, block, site: section.site });
         }
     }
