@@ -9,6 +9,7 @@ mod again;
 mod diagnostic;
 mod explain;
 pub(crate) mod fleet;
+mod format_diff;
 pub(crate) mod health;
 pub(crate) mod import;
 mod json;
@@ -33,6 +34,7 @@ mod tests;
 pub use again::Again;
 pub(crate) use diagnostic::{diagnostics_json, diagnostics_text, with_spec_warnings};
 pub use explain::{Explained, all_rules, explain_json, explain_text, names_json, names_text};
+pub(crate) use format_diff::diff_text;
 pub use health::drift::{check_log_text, drift_json, drift_junit, drift_junit_failed, drift_markdown, drift_text};
 pub use health::drift_page::page_html;
 pub use health::metrics::{Looked, drift_metrics, watch_metrics};
@@ -44,8 +46,8 @@ pub use json::JSON_FORMAT;
 pub(crate) use json::plan_json;
 pub use json::{error_json, json_line, refusals_json, stale_json};
 pub(crate) use notes::{
-    applying_text, backup_json, changed_file_text, diff_text, facts_text, question_text, report_failed_text,
-    report_json, report_text, saved_text, variable_text, version_json, version_text,
+    applying_text, backup_json, changed_file_text, facts_text, question_text, report_failed_text, report_json,
+    report_text, saved_text, variable_text, version_json, version_text,
 };
 pub use plans::choices::{choices_json, choices_text, nothing_json, nothing_text};
 pub(crate) use plans::decisions::decision_text;

@@ -9,16 +9,13 @@ use crate::knowledge::Knowledge;
 use crate::plan::model::{PLAN_FORMAT, Plan};
 use crate::session::BackupSummary;
 use crate::state::StateError;
-use crate::units::escape::{escape, escape_lines};
+use crate::units::escape::escape;
 use crate::view::again::Again;
 use crate::view::output::Output;
 use crate::view::plans::plan::last_line;
 use crate::view::rehearsal::write_mention;
 use crate::view::terminal::page::{Page, Style, Tone, paint};
 use crate::view::terminal::words::format_duration;
-
-/// Lines of context around each change in a diff.
-const CONTEXT_LINES: usize = 3;
 
 /// The footer of a plan: the command that applies it.
 pub fn saved_text(plan: &Plan, file: Option<&Path>, again: &Again, style: Style) -> String {
@@ -106,24 +103,6 @@ pub fn changed_file_text(name: &str) -> String {
     escape(name) + "\n"
 }
 
-/// A unified diff of one file.
-pub fn diff_text(name: &str, old: &str, new: &str, style: Style) -> String {
-    let diff = similar::TextDiff::from_lines(old, new);
-    let text = diff.unified_diff().context_radius(CONTEXT_LINES).header(name, name).to_string();
-    let mut out = String::new();
-    for line in escape_lines(&text).lines() {
-        let tone = match line.as_bytes().first() {
-            Some(b'+') => Tone::Good,
-            Some(b'-') => Tone::Bad,
-            Some(b'@') => Tone::Faint,
-            _ => Tone::Plain,
-        };
-        out.push_str(&paint(style.color, tone, line));
-        out.push('\n');
-    }
-    out
-}
-
 pub fn backup_json(backup: &BackupSummary) -> Value {
     Output::Backup { backup }.to_value()
 }
@@ -151,16 +130,4 @@ pub(crate) fn facts_text(knowledge: &Knowledge) -> String {
 
 fn latest_releases(knowledge: &Knowledge) -> Vec<String> {
     knowledge.supported_lines().map(|line| line.latest.to_string()).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_diff_shows_what_changes_and_no_escape_codes() {
-        let text = diff_text("a.hcl", "a  = 1\nb = \"\u{1b}[2J\"\n", "a = 1\nb = \"\u{1b}[2J\"\n", Style::plain(80));
-        assert_eq!(text, "--- a.hcl\n+++ a.hcl\n@@ -1,2 +1,2 @@\n-a  = 1\n+a = 1\n b = \"\\u{1b}[2J\"\n");
-        assert_eq!(diff_text("a.hcl", "same\n", "same\n", Style::plain(80)), "");
-    }
 }

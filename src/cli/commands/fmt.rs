@@ -53,8 +53,7 @@ impl Command for FmtArgs {
     }
 }
 
-/// Far larger than any real spec.
-const MAX_FILE_SIZE: Bytes = Bytes::mebi(16);
+const MAX_FILE_SIZE: Bytes = Bytes(crate::spec::MAX_FILE_BYTES);
 /// The maximum directory depth for `-recursive`.
 const MAX_DEPTH: usize = 32;
 /// The extensions of the files to format in a directory.
