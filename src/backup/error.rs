@@ -22,6 +22,8 @@ pub enum BackupError {
     File { path: PathBuf, reason: String },
     #[error("{path}: {reason}")]
     Damaged { path: PathBuf, reason: String },
+    #[error("nothing more was pruned, because backup {id}, which was to stay, is damaged: {reason}")]
+    StayingDamaged { id: String, reason: String },
     #[error("{path} is not a usable etcd snapshot: {reason}")]
     NotASnapshot { path: PathBuf, reason: String },
     #[error("{path}: a backup with that name already exists")]
@@ -101,6 +103,11 @@ impl Hinted for BackupError {
             Self::Damaged { .. } => {
                 fix!("use another backup (see ", mention!("backup", "list"), "), and find out what changed this one")
             }
+            Self::StayingDamaged { .. } => fix!(
+                "find out what changed it, and run ",
+                mention!("backup", "verify", "all"),
+                ". The next pruning keeps another backup in its place"
+            ),
             Self::NotASnapshot { .. } => {
                 fix!(
                     "use a file that `etcdctl snapshot save` wrote, or the member/snap/db of a stopped member. It may be \

@@ -20,6 +20,12 @@ pub enum LogError {
     Ended { wanted: Timestamp, end: Timestamp },
     #[error("{wanted} is in the future: it is now {now}")]
     Future { wanted: Timestamp, now: Timestamp },
+    #[error("the change log ends at {end}, but it is now {now}, so its recorder's clock or this one is wrong")]
+    ClockAhead { end: Timestamp, now: Timestamp },
+    #[error(
+        "the recorder's clock went back from {from} to {to}, so the change log cannot tell which writes precede that time"
+    )]
+    ClockWentBack { from: Timestamp, to: Timestamp },
     #[error("backup {0} is not a base of the change log")]
     NoBase(String),
     #[error("this part of the change log cannot be restored, because its base, backup {0}, is missing or damaged")]
@@ -100,6 +106,11 @@ impl Hinted for LogError {
                      give a duration, such as -to-time=10m for ten minutes ago"
                 )
             }
+            Self::ClockAhead { .. } | Self::ClockWentBack { .. } => fix!(
+                "find the revision with ",
+                quorate!("backup", "log"),
+                " and pass it as -to-revision, or use -to-time=latest for all that was recorded"
+            ),
             Self::NoTimes { revision, .. } => fix!(
                 "use -to-revision={revision} for the start of that period, or find a later revision with ",
                 quorate!("backup", "log")

@@ -168,6 +168,9 @@ impl Frontend for TerminalFrontend<'_> {
                 "the startup options of {} changed since they were last approved, and are now the drift baseline",
                 members.iter().map(MemberName::as_str).collect::<Vec<_>>().join(", ")
             )),
+            ApplyProgress::BaselineReplaced => self.notice(
+                "the drift baseline was damaged, and now has the members' current units and options".to_owned(),
+            ),
             ApplyProgress::RunEnded => {
                 if let Some(signals) = self.signals.get() {
                     signals.end_run_of(&self.session.cluster.name);

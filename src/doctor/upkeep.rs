@@ -121,13 +121,11 @@ fn backup(input: &DoctorInput<'_>) -> Option<DoctorFinding> {
     }
     let measured = match input.newest_backup.as_ref().ok()? {
         None => "Quorate has none of this cluster".to_owned(),
-        Some(backup) => {
-            let age = input.now.since(backup.taken_at);
-            if age <= max_age.duration() {
-                return None;
-            }
-            format!("the newest, {}, is {} old", backup.id, format_duration(age))
-        }
+        Some(backup) => match backup.age(input.now) {
+            Some(age) if age <= max_age.duration() => return None,
+            Some(age) => format!("the newest, {}, is {} old", backup.id, format_duration(age)),
+            None => format!("the newest, {}, is dated in the future", backup.id),
+        },
     };
     Some(DoctorFinding {
         problem: Problem::new(format!("at most {max_age} old"), measured)

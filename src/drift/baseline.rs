@@ -57,6 +57,9 @@ pub struct Baseline {
     pub(crate) healthy: BTreeMap<MemberName, Profile>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) failed: Option<FailedCommand>,
+    /// It has replaced one that could not be read. No person has accepted `members` since, so they may have manual changes.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) was_damaged: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -136,6 +139,16 @@ fn peer_urls(member: &SurveyedMember<'_>) -> Vec<String> {
 }
 
 impl Baseline {
+    /// Reads a stored baseline. A damaged one is not taken for a missing one, which the next observation would silently replace.
+    pub(crate) fn parse(text: &[u8]) -> Self {
+        serde_json::from_slice(text).unwrap_or_else(|_| Self::damaged())
+    }
+
+    /// The identity record comes back from the hosts and the backups, as in a fresh checkout.
+    pub(crate) fn damaged() -> Self {
+        Self { was_damaged: true, tracks_identity: true, ..Self::default() }
+    }
+
     pub(crate) fn remember_healthy(&mut self, inventory: &Inventory) {
         let survey = Survey::from_inventory(inventory);
         let mut are_all_healthy = true;
@@ -264,7 +277,7 @@ impl Baseline {
         Self { members: next.members, ..self.clone() }
     }
 
-    /// Whether the member's next start would use a unit or options that are not those of the baseline. The options of a running
+    /// Whether the member's next start may use a unit or options that are not those of the baseline. The options of a running
     /// member are in effect already.
     pub(crate) fn has_pending_edit(
         &self,
@@ -272,6 +285,10 @@ impl Baseline {
         policy: &DriftPolicy,
         knowledge: &Knowledge,
     ) -> bool {
+        let is_checked = |check: Check| !policy.ignore.contains(check.name());
+        if self.was_damaged && (is_checked(Check::UnitUnchanged) || is_checked(Check::OptionsUnchanged)) {
+            return true;
+        }
         let Some(before) = self.members.get(&member.view.name) else { return false };
         let unit = member.host().and_then(|host| host.unit.as_ref()?.sha256);
         let has_other_unit = before.unit_sha256.zip(unit).is_some_and(|(then, now)| then != now);
@@ -280,7 +297,6 @@ impl Baseline {
             then.retain(|name, _| !facts.is_guessed(name));
             !member.has_process() && !before.environment_unread && then != options_of(facts, knowledge)
         };
-        let is_checked = |check: Check| !policy.ignore.contains(check.name());
         (has_other_unit && is_checked(Check::UnitUnchanged))
             || (member.facts().is_some_and(has_other_options) && is_checked(Check::OptionsUnchanged))
     }
@@ -298,6 +314,9 @@ pub(super) const REVERT_OR_ACCEPT_HINT: ConstFix =
     const_fix!("revert the change, or run ", quorate!("apply"), " to accept it if it is intended");
 
 pub(super) fn known<'a>(input: &'a Input<'_>, member: &SurveyedMember<'_>) -> Result<&'a MemberBaseline, NotMade> {
+    if input.memory.has_damaged_baseline() {
+        return Err(NotMade::unknown("the baseline is damaged"));
+    }
     let as_left = input.memory.as_left.as_ref().and_then(|as_left| as_left.members.get(&member.view.name));
     as_left.ok_or_else(|| match input.memory.last_run {
         Ok(_) => NotMade::unknown("no baseline has been recorded yet"),

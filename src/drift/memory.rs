@@ -19,6 +19,10 @@ const MISSED_INTERVALS: u32 = 3;
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
     judge.record(Check::ReplacementUnderWay, None, replacement(input));
     judge.record(Check::RunFinished, None, last_run(input, survey));
+    if input.memory.has_damaged_baseline() {
+        let observed = "the baseline in the state is damaged, so manual changes before now cannot be found";
+        judge.record(Check::BaselineIntact, None, one(Some(Problem::new("the baseline is intact", observed))));
+    }
     if let Some(max_age) = input.policy.backup {
         judge.record(Check::BackupRecent, None, newest_backup(input, max_age));
     } else if let Ok(Some(newest)) = &input.memory.newest_backup
@@ -68,12 +72,16 @@ fn log_current(input: &Input<'_>, until: &Result<Timestamp, String>) -> Judged {
             return one(Some(text.with_hints(&input.memory.backup_hints)));
         }
     };
+    let end = until.whole_second();
+    let declared = format!("a change log no more than {} behind", Span::from(timeout));
+    if until.since(input.now) > timeout {
+        let observed = format!("it ends at {end}, in the future, so it is unknown whether its recorder runs");
+        let hint = fix!("check the clocks of this machine and of the one that runs ", quorate!("backup", "-follow"));
+        return one(Some(Problem::new(declared, observed).fix(hint)));
+    }
     let lag = input.now.since(until);
-    one((lag > timeout).then(|| {
-        let end = until.whole_second();
-        let declared = format!("a change log no more than {} behind", Span::from(timeout));
-        Problem::new(declared, format!("what it can restore ends at {end}, {} ago", format_duration(lag)))
-    }))
+    one((lag > timeout)
+        .then(|| Problem::new(declared, format!("what it can restore ends at {end}, {} ago", format_duration(lag)))))
 }
 
 fn log_intact(input: &Input<'_>) -> Judged {
@@ -198,7 +206,12 @@ fn schedule_kept(input: &Input<'_>, newest: &NewestBackup, interval: Span) -> Ju
 }
 
 fn not_older_than(input: &Input<'_>, backup: &NewestBackup, max_age: Duration, declared: String) -> Judged {
-    let age = input.now.since(backup.taken_at);
+    let Some(age) = backup.age(input.now) else {
+        let NewestBackup { id, taken_at, .. } = backup;
+        let observed = format!("the latest backup, {id}, is dated {taken_at}, in the future, so its age is unknown");
+        let hint = fix!("check the clocks of this machine and of the one that took it, then run ", quorate!("backup"));
+        return one(Some(Problem::new(declared, observed).fix(hint)));
+    };
     one((age > max_age).then(|| {
         Problem::new(
             declared,

@@ -30,6 +30,7 @@ pub(crate) mod trouble;
 mod urls;
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 pub use baseline::Baseline;
 pub(crate) use cluster::compares_hashes;
@@ -41,6 +42,7 @@ use serde::{Deserialize, Serialize};
 use crate::diff::certificates::Observed;
 use crate::diff::{Aspect, Diff, obsolete};
 use crate::erased::Order as _;
+use crate::facts::identity::KnownBackup;
 use crate::facts::inventory::Inventory;
 use crate::facts::log_damage::LogDamage;
 use crate::facts::survey::Survey;
@@ -87,6 +89,10 @@ pub struct Memory {
 }
 
 impl Memory {
+    fn has_damaged_baseline(&self) -> bool {
+        self.as_left.as_ref().is_some_and(|as_left| as_left.was_damaged)
+    }
+
     /// Returns whether the members' startup options have been accepted as the baseline since `run`.
     fn is_baseline_newer_than(&self, run: &LastRun) -> bool {
         self.as_left.as_ref().is_some_and(|as_left| as_left.is_after_run(&run.id))
@@ -100,6 +106,25 @@ pub struct NewestBackup {
     pub taken_at: Timestamp,
     /// Set if the cluster is backed up on a schedule.
     pub interval: Option<Span>,
+}
+
+impl NewestBackup {
+    /// The clocks of two controllers may differ by this much.
+    const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
+
+    /// Chooses among backups that have the oldest data first. One that is dated in the future has an unknown age, but is no
+    /// older than the one before it, which therefore stands in for it.
+    pub(crate) fn among(backups: &[&KnownBackup], now: Timestamp) -> Option<Self> {
+        let dated = backups.iter().rfind(|backup| backup.taken_at <= now + Self::CLOCK_TOLERANCE);
+        let newest = dated.or(backups.last())?;
+        let interval = schedule::interval(backups.iter().copied());
+        Some(Self { id: newest.id.clone(), taken_at: newest.taken_at.whole_second(), interval })
+    }
+
+    /// Returns `None` if it is dated in the future.
+    pub(crate) fn age(&self, now: Timestamp) -> Option<Duration> {
+        (self.taken_at <= now + Self::CLOCK_TOLERANCE).then(|| now.since(self.taken_at))
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

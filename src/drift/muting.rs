@@ -62,6 +62,6 @@ fn may_follow_from_a_run(check: Check) -> bool {
     use Check::*;
     let is_about_data = matches!(check, ClusterIdentity | DataKept | DataEqual | NoAlarm | QuotaRoom | DiskData);
     let is_about_time = matches!(check, CertificateValid | CertificateLasts | BackupRecent | ReleaseExposure);
-    let is_about_records = matches!(check, LogCurrent | LogIntact | NothingOwed);
+    let is_about_records = matches!(check, BaselineIntact | LogCurrent | LogIntact | NothingOwed);
     !is_about_data && !is_about_time && !is_about_records
 }

@@ -170,7 +170,7 @@ fn describe_hindrance(hindrance: &Hindrance) -> String {
             format!("{member} needs a repair, but its unit was {state} by hand")
         }
         Hindrance::UnreviewedEdit { chore, member, doubt } => {
-            let edit = "its unit or its options were edited, and no apply has accepted that";
+            let edit = "its unit or its options may have been edited, and no apply has accepted them";
             format!("the {} of {member} is not done unattended: {}", chore.noun(), doubt.as_deref().unwrap_or(edit))
         }
         Hindrance::Expires { what, at } => {

@@ -63,7 +63,12 @@ impl Board {
 
     /// Returns the time until a cluster's next backup.
     pub fn due_in(&self, cluster: &ClusterName, every: Duration) -> Duration {
-        let left = |since: Timestamp, delay: Duration| delay.saturating_sub(Timestamp::now().since(since));
+        let now = Timestamp::now();
+        // After the clock has gone back, waiting for it to return would suspend the backups.
+        let left = |since: Timestamp, delay: Duration| match since > now {
+            true => Duration::ZERO,
+            false => delay.saturating_sub(now.since(since)),
+        };
         match self.0.lock().get(cluster).map(|known| (known.failed_at, known.metrics.newest)) {
             Some((Some(failed), _)) => left(failed, every.min(RETRY_DELAY)),
             Some((None, Some((taken, _)))) => left(taken, every),

@@ -9,9 +9,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::damage::{self, Stamp};
 use super::directory::{self, BRANCH_FOLDER, LOG_FOLDER};
 use super::limits::{self, MAX_DATA_SIZE, MAX_RECORD_SIZE, MAX_SETUP_SIZE};
+use super::order;
 use super::setup_files::SetupFiles;
 use crate::backup::error::BackupError;
-use crate::erased::Order as _;
 use crate::etcd::{KeyDigest, snapshot};
 use crate::facts::identity::IdentityRecord;
 use crate::spec::model::Verify;
@@ -390,7 +390,7 @@ pub struct StoredBackup {
 /// The contents of a backup directory.
 #[derive(Debug, Default)]
 pub struct Listing {
-    /// Oldest first.
+    /// Oldest data first, which need not be the order of their dates.
     pub complete: Vec<StoredBackup>,
     pub broken: Vec<Broken>,
 }
@@ -405,8 +405,7 @@ pub struct Broken {
 
 impl Listing {
     pub(in crate::backup) fn sort(&mut self) {
-        let time = |backup: &StoredBackup| backup.manifest.taken_at;
-        self.complete.order_by(|one, other| (time(one), &one.manifest.id).cmp(&(time(other), &other.manifest.id)));
+        order::sort(&mut self.complete);
     }
 
     /// Returns the complete backup with this ID, if any, or the error if that backup is broken.
@@ -531,7 +530,7 @@ impl BackupError {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(in crate::backup) mod tests {
     use std::collections::BTreeMap;
 
     use super::super::surplus::decide_pruning;

@@ -8,6 +8,7 @@ pub(super) mod identities;
 pub(super) mod limits;
 pub(super) mod manifest;
 pub(super) mod opened;
+mod order;
 pub(super) mod pack;
 pub(super) mod rebuilt;
 pub(super) mod removed;

@@ -19,6 +19,18 @@ pub(crate) fn times_of(backups: &[StoredBackup]) -> Vec<(&str, Timestamp)> {
     manifests.map(|manifest| (manifest.id.as_str(), manifest.taken_at)).collect()
 }
 
+/// Returns the date from which each backup's age is counted. `backups` has the oldest data first, so each was taken after those
+/// before it, even if its own date is earlier.
+pub(super) fn aging_dates(backups: &[StoredBackup]) -> Vec<Timestamp> {
+    let mut latest = Timestamp::EPOCH;
+    let mut dates = Vec::new();
+    for backup in backups {
+        latest = latest.max(backup.manifest.taken_at);
+        dates.push(latest);
+    }
+    dates
+}
+
 /// Returns the backup with the data that the cluster has lost, if it has lost any. `backups` are its own, oldest first.
 pub(crate) fn before_loss(record: &IdentityRecord, backups: &[StoredBackup]) -> Option<String> {
     let known: Vec<KnownBackup> = backups.iter().map(|backup| backup.manifest.known()).collect();
@@ -42,8 +54,13 @@ pub(crate) fn kept<'a>(retention: Retention, newest_first: &[(&'a str, Timestamp
     ];
     let mut kept = BTreeMap::new();
     for (name, count, period) in rules {
-        let periods = newest_first.chunk_by(|(_, one), (_, other)| period(*one) == period(*other));
-        kept.extend(periods.take(count as usize).map(|backups| (backups[0].0, format!("the newest of its {name}"))));
+        // A wrong date is out of order, so the backups of one period need not be adjacent.
+        let mut newest_of_period = BTreeMap::new();
+        for (id, time) in newest_first {
+            newest_of_period.entry(period(*time)).or_insert(*id);
+        }
+        let latest = newest_of_period.into_values().rev().take(count as usize);
+        kept.extend(latest.map(|id| (id, format!("the newest of its {name}"))));
     }
     kept
 }
@@ -69,5 +86,13 @@ mod tests {
         assert_eq!(kept(0, 3, 0), ["12-28T10:40", "12-27T23:59", "12-21T00:00"]);
         // The 28th is a Monday.
         assert_eq!(kept(0, 0, 9), ["12-28T10:40", "12-27T23:59", "11-01T12:00"]);
+    }
+
+    #[test]
+    fn a_date_that_is_too_early_takes_the_place_of_no_day() {
+        let backups = ["12-28T10:00", "01-01T00:00", "12-28T08:00", "12-27T08:00", "12-26T08:00"]
+            .map(|at| (at, time(&format!("2026-{at}:00Z"))));
+        let kept = kept(Retention { daily: 3, ..Retention::default() }, &backups);
+        assert_eq!(kept.into_keys().collect::<Vec<_>>(), ["12-26T08:00", "12-27T08:00", "12-28T10:00"]);
     }
 }

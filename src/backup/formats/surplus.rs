@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::manifest::{Listing, StoredBackup};
+use super::retention::aging_dates;
 use crate::spec::model::Verify;
 use crate::units::{ClusterId, ClusterName, Minor, Timestamp};
 
@@ -44,7 +45,8 @@ pub fn decide_pruning(
     let backups: Vec<_> = listing.complete.into_iter().filter(|backup| &backup.manifest.cluster == cluster).collect();
     let mut newer: BTreeMap<ClusterId, Newer> = BTreeMap::new();
     let mut pruning = Pruning::default();
-    for backup in backups.into_iter().rev() {
+    let dates = aging_dates(&backups);
+    for (backup, date) in backups.into_iter().zip(dates).rev() {
         // It may have just the data that the user wanted to be rid of, so it takes the place of no other.
         if backup.manifest.precedes_restore {
             match needed.get(&backup.manifest.id) {
@@ -57,9 +59,8 @@ pub fn decide_pruning(
         let is_newest_restored =
             backup.manifest.verify == Verify::Restore && !std::mem::replace(&mut newer.restored, true);
         let minor = backup.manifest.server_version.minor();
-        let taken_at = backup.manifest.taken_at;
-        let newest = newer.newest.get_or_insert(taken_at);
-        let is_newest_of_minor = newer.minors.insert(minor) && newest.since(taken_at) < MINOR_RETENTION;
+        let newest = newer.newest.get_or_insert(backup.manifest.taken_at);
+        let is_newest_of_minor = newer.minors.insert(minor) && newest.since(date) < MINOR_RETENTION;
         let (count, group) = match backup.manifest.is_scheduled() {
             true => (&mut newer.scheduled, "with its cluster ID"),
             false => (&mut newer.by_runs, "that runs have taken"),

@@ -1,9 +1,10 @@
 //! Chooses the backups that can undo a mass deletion or a restore. They are kept whatever the spec says.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use super::manifest::StoredBackup;
+use super::retention::aging_dates;
 
 /// Measured against the newest backup, so that neither a wrong clock nor a pause in the backups ends it.
 const RETENTION: Duration = Duration::from_secs(30 * 24 * 3600);
@@ -15,16 +16,23 @@ struct Deletion<'a> {
     lost_keys: u64,
 }
 
+/// Whether most keys are gone, given their numbers before and after.
+pub(in crate::backup) fn is_mass_deletion(had: u64, has: u64) -> bool {
+    has < had.div_ceil(2)
+}
+
 /// Returns the reason for keeping each, by ID. `backups` are one cluster's, oldest first.
 pub(crate) fn kept(backups: &[StoredBackup]) -> BTreeMap<String, String> {
     let mut kept = BTreeMap::new();
     let Some(newest) = backups.last() else { return kept };
-    let is_recent = |backup: &StoredBackup| newest.manifest.taken_at.since(backup.manifest.taken_at) < RETENTION;
+    let expired = aging_dates(backups).partition_point(|date| newest.manifest.taken_at.since(*date) >= RETENTION);
+    let recent: BTreeSet<&str> = backups[expired..].iter().map(|backup| backup.manifest.id.as_str()).collect();
+    let is_recent = |backup: &StoredBackup| recent.contains(backup.manifest.id.as_str());
 
     let counted: Vec<_> = backups.iter().filter_map(|backup| Some((backup, backup.manifest.all_keys()?))).collect();
     let mut deletions = Vec::new();
     for (&(before, had), &(after, has)) in counted.iter().zip(counted.iter().skip(1)) {
-        if has < had.div_ceil(2) && is_recent(after) {
+        if is_mass_deletion(had, has) && is_recent(after) {
             deletions.push(Deletion { before: &before.manifest.id, after: &after.manifest.id, lost_keys: had - has });
         }
     }
@@ -80,6 +88,13 @@ mod tests {
         assert_eq!(left_of(backups.clone()), ["1", "2", "5"]);
         assert_eq!(left_of(backups.into_iter().chain([backup(722, 120)])), ["722"]);
         assert_eq!(left_of(hourly(&[100, 50, 30, 30])), ["3"], "half of the keys are not most of them");
+    }
+
+    #[test]
+    fn a_deletion_that_is_dated_too_early_does_not_expire_at_once() {
+        let mut backups = vec![backup(1000, 100), backup(1001, 3), backup(1002, 3)];
+        backups[1].manifest.taken_at = backup(0, 0).manifest.taken_at;
+        assert_eq!(left_of(backups), ["1000", "1001", "1002"]);
     }
 
     #[test]

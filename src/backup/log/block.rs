@@ -163,7 +163,7 @@ impl<'a> Block<'a> {
             is_signed: trust.expects_signatures() && self.is_signed(trust),
             in_state: InState::Unknown,
             is_encrypted: !self.is_plain(),
-            // The listing has left such segments out.
+            // A block's revisions decide where it belongs. Only a restore to a time depends on its date.
             is_dated_in_future: false,
         };
         let doubts = trust.doubts(&StoredContent::ChangeLog, &found);

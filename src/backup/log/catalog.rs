@@ -113,6 +113,12 @@ impl Timeline {
         furthest(self.segments.keys())
     }
 
+    /// Returns the earliest time that it still has.
+    pub fn start(&self) -> Option<Timestamp> {
+        let of_segments = self.segments.keys().chain(&self.damaged).map(|extent| extent.until);
+        of_segments.chain(self.bases.iter().map(|base| base.at)).min()
+    }
+
     /// Returns how far the timeline once reached.
     pub fn recorded_end(&self) -> Option<Extent> {
         furthest(self.segments.keys().chain(&self.damaged))
@@ -173,9 +179,16 @@ impl Catalog {
         self.timelines.values().filter_map(Timeline::recorded_end).map(|extent| extent.last).max()
     }
 
-    /// The time up to which a recorder has stored every write.
+    /// The time up to which a recorder has stored every write. An earlier timeline may have later times, from a wrong clock.
     pub fn until(&self) -> Option<Timestamp> {
-        self.timelines.values().filter_map(Timeline::end).map(|extent| extent.until).max()
+        let ends = self.timelines.iter().filter_map(|(id, timeline)| Some((id.number, timeline.end()?.until)));
+        ends.max().map(|(_, until)| until)
+    }
+
+    /// Returns the earliest time in the timelines that follow this one.
+    pub(super) fn start_after(&self, earlier: TimelineId) -> Option<Timestamp> {
+        let later = self.timelines.iter().filter(|(id, _)| id.number > earlier.number);
+        later.filter_map(|(_, timeline)| timeline.start()).min()
     }
 
     /// Returns each base with the end of its timeline.

@@ -75,6 +75,13 @@ impl ChangeLog {
         Ok(Catalog::from_objects(&self.list()?))
     }
 
+    /// Like [`Self::catalog`], without what is dated in the future, for comparing the log's times with those of other records.
+    pub fn credible_catalog(&self) -> Result<Catalog, BackupError> {
+        let mut objects = self.list()?;
+        objects.retain(|key, stamp| !time_of(key).is_some_and(|date| is_in_future(date, || Some(*stamp))));
+        Ok(Catalog::from_objects(&objects))
+    }
+
     pub fn add_segment(&self, sealed: Sealed) -> Result<(), BackupError> {
         self.put(&sealed.extent.key(sealed.timeline), sealed.bytes)
     }
@@ -111,13 +118,12 @@ impl ChangeLog {
         }
     }
 
-    /// Returns the objects of the cluster's own timelines, except those that are dated in the future.
+    /// Returns the objects of the cluster's own timelines.
     pub(super) fn list(&self) -> Result<Objects, BackupError> {
         let mut objects = self.folder.files()?;
         if let Some(withheld) = &self.withheld {
             objects.extend(withheld.folder.files()?);
         }
-        objects.retain(|key, stamp| !time_of(key).is_some_and(|date| is_in_future(date, || Some(*stamp))));
         Ok(owners::only_own(objects, &self.scope, self.inherited))
     }
 

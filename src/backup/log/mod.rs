@@ -28,7 +28,7 @@ pub(crate) use catalog::{Base, Extent, TimelineId};
 pub(crate) use change_log::ChangeLog;
 pub(crate) use owners::Inherited;
 pub(crate) use replay::{LogCheck, ReplayedId, parse_replayed_id};
-pub(crate) use restorable::{Restorable, Route, Target};
+pub(crate) use restorable::{Restorable, Route, TIME_TOLERANCE, Target};
 pub(crate) use scrub::Upkeep;
 pub(crate) use search::{Found, Matches, Recorded, Search, SearchResult};
 pub(crate) use transfer::Copied;

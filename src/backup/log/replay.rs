@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::change_log::ChangeLog;
 use super::read::Failed;
-use super::restorable::{Route, Target};
+use super::restorable::{Route, TIME_TOLERANCE, Target};
 use crate::backup::error::BackupError;
 use crate::backup::formats::directory::PartDir;
 use crate::backup::formats::identities::Identities;
@@ -25,8 +25,6 @@ use crate::units::{Bytes, Revision, Timestamp};
 
 /// Each one costs a pass over the data.
 const MAX_CHECKPOINTS: usize = 16;
-/// A restore to a time may lack writes of this long before it, which reached the recorder after it.
-const TIME_TOLERANCE: std::time::Duration = std::time::Duration::from_secs(2);
 
 /// The ID of a replayed backup, `BASE-rREVISION`.
 pub(crate) struct ReplayedId<'a> {

@@ -13,6 +13,10 @@ use crate::backup::log_error::LogError;
 use crate::facts::log_damage::{DamagedPart, LogDamage, LostPeriod};
 use crate::units::{Revision, Timestamp};
 
+/// A restore to a time may lack writes of this long before it, which reached the recorder after it. Times that differ by no more
+/// than this do not contradict each other.
+pub(crate) const TIME_TOLERANCE: Duration = Duration::from_secs(2);
+
 /// Revisions that can all be restored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Range {
@@ -122,7 +126,10 @@ impl Restorable {
     /// Returns the time up to which the log is both recorded and restorable. A base alone does not show that a recorder
     /// runs.
     pub fn until(&self) -> Option<Timestamp> {
-        self.ranges.iter().map(|range| range.until).max().min(self.catalog.until())
+        let newest = self.ranges.iter().max_by_key(|range| (range.timeline.number, range.until))?;
+        // A later timeline that has no base yet shows when this one ended at the latest.
+        let until = self.catalog.start_after(newest.timeline).map_or(newest.until, |next| next.min(newest.until));
+        Some(until.min(self.catalog.until()?))
     }
 
     /// Returns the newest base, if the end of the log can be restored from it.
@@ -182,6 +189,20 @@ impl Restorable {
         }
     }
 
+    /// Like [`Self::route`], for a time that was chosen by a clock that now shows `now`. If the recorder's clock is ahead of that
+    /// one, the log's moment is earlier than the one that is meant.
+    pub fn route_as_of(&self, target: Target, now: Timestamp) -> Result<Route, LogError> {
+        let Target::Time(wanted) = target else { return self.route(target) };
+        let route = match self.route_to_time(wanted) {
+            Err(_) if wanted > now => return Err(LogError::Future { wanted, now }),
+            route => route?,
+        };
+        match self.recorded_end(route.timeline) {
+            Some(end) if end.until.since(now) > TIME_TOLERANCE => Err(LogError::ClockAhead { end: end.until, now }),
+            _ => Ok(route),
+        }
+    }
+
     fn route_to_latest(&self) -> Result<Route, LogError> {
         let reached = self.ranges.last().map(|range| (range.timeline, range.last));
         if let Some((timeline, base)) = self.lost_bases().last()
@@ -223,6 +244,7 @@ impl Restorable {
         let range = self.ranges.iter().rfind(|range| range.bases[0].at <= wanted);
         let covering = range.filter(|range| wanted <= range.until);
         if let Some(route) = covering.and_then(|range| range.route(|base| base.at <= wanted, Target::Time(wanted))) {
+            self.check_clock(route.timeline, wanted)?;
             return Ok(route);
         }
         let is_lost = |(timeline, base): &(TimelineId, &Base)| {
@@ -238,6 +260,19 @@ impl Restorable {
             _ if self.ranges.is_empty() => LogError::NoLog,
             _ => LogError::NoTime(wanted),
         })
+    }
+
+    /// Where a timeline begins before an earlier one ends, the recorder's clock has gone back, and nothing shows which of the two
+    /// had the right time. Any moment of the earlier one may lack writes. Those of the later one that both have are ambiguous.
+    fn check_clock(&self, own: TimelineId, wanted: Timestamp) -> Result<(), LogError> {
+        for (id, timeline) in &self.catalog.timelines {
+            let Some((end, next)) = timeline.recorded_end().zip(self.catalog.start_after(*id)) else { continue };
+            let has_moment = timeline.start().is_some_and(|start| start <= wanted) && wanted <= end.until;
+            if end.until.since(next) > TIME_TOLERANCE && (*id == own || has_moment) {
+                return Err(LogError::ClockWentBack { from: end.until, to: next });
+            }
+        }
+        Ok(())
     }
 
     pub fn route_from(&self, backup: &str, target: Target) -> Result<Route, LogError> {

@@ -3,7 +3,7 @@
 //! Reading everything each time would cost gigabytes. So a file is read when it is new or its stamp has changed, and the
 //! others take turns within a budget, which finds damage that leaves no trace in a listing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use parking_lot::Mutex;
@@ -12,12 +12,10 @@ use super::block;
 use super::catalog::{Catalog, Extent, Objects, TimelineId};
 use super::change_log::ChangeLog;
 use super::restorable::Restorable;
-use super::upkeep::expired;
 use crate::backup::error::BackupError;
 use crate::backup::formats::damage::Stamp;
 use crate::backup::formats::identities::Identities;
 use crate::backup::formats::manifest::StoredBackup;
-use crate::backup::formats::retention;
 use crate::backup::stores::background::{Job, in_background};
 use crate::erased::Order as _;
 use crate::units::{Bytes, Timestamp};
@@ -42,6 +40,8 @@ struct Memory {
     readings: u64,
     /// The unspent budget. It adds up until a large file can have its turn.
     credit: u64,
+    /// See [`ChangeLog::remove_expired`].
+    checked_for_pruning: BTreeSet<String>,
 }
 
 /// When a file was last found intact.
@@ -111,7 +111,10 @@ impl Memory {
         });
         let checked = noted.and(read);
         // A base must not be pruned for a newer one that may be damaged.
-        let problem = checked.and_then(|()| log.merge(&log.catalog()?, now)).and_then(|()| log.prune(now)).err();
+        let problem = checked
+            .and_then(|()| log.merge(&log.catalog()?, now))
+            .and_then(|()| log.remove_expired(now, &mut self.checked_for_pruning, job))
+            .err();
         // The recorder must act on damage even if the store has not taken its marker.
         let mut restorable = log.restorable()?;
         damaged_backups.iter().for_each(|id| restorable.exclude_backup(id));
@@ -131,8 +134,7 @@ impl Memory {
         self.objects.extend(objects.clone());
         let known = Catalog::from_objects(&self.objects);
         let listed = Catalog::from_objects(objects);
-        let times = retention::times_of(backups);
-        let pruned = expired(&known, &times, now, log.retention.keep_log.duration());
+        let pruned = log.expired_keys(&known, backups, now);
         let mut remaining = objects.clone();
         for (timeline, base) in known.bases() {
             let key = base.key(timeline);

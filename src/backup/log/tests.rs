@@ -1,5 +1,6 @@
 //! Records, merges, prunes and replays logs in a directory. tests/e2e/local/log has the tests with etcd.
 
+mod clocks;
 pub(super) mod damage;
 mod origin;
 mod undo;
@@ -25,6 +26,7 @@ use crate::backup::repository::Repository;
 use crate::backup::restoring::open::open_path;
 use crate::backup::stores::folder::LocalFolder;
 use crate::etcd::{HashKv, SnapshotDb, empty_database};
+use crate::facts::identity::KnownBackup;
 use crate::plan::model::KeyFilter;
 use crate::spec::model::Retention;
 use crate::units::{Revision, Timestamp};
@@ -40,6 +42,20 @@ struct Fixture {
 
 fn base(revision: u64, at: u64) -> Base {
     Base { revision: Revision(revision), at: Timestamp::from_unix_millis(at), setup: 0, backup: format!("b{at}") }
+}
+
+fn backup_of(base: &Base) -> KnownBackup {
+    KnownBackup {
+        id: base.backup.clone(),
+        taken_at: base.at,
+        served_until: base.at,
+        cluster_id: TIMELINE.cluster_id,
+        revision: Some(base.revision),
+        record: None,
+        is_scheduled: true,
+        interval: None,
+        is_moment: false,
+    }
 }
 
 /// The log of cluster `test` among the backups in `dir`.
@@ -229,7 +245,7 @@ fn pruning_keeps_every_moment_of_its_period_even_if_it_is_interrupted() {
     };
     let keys = (0..240).map(|hour| segment(hour).key(TIMELINE)).chain(bases.iter().map(|base| base.key(TIMELINE)));
     let mut objects: Objects = keys.map(|key| (key, Stamp::default())).collect();
-    let mut backups: Vec<_> = bases.iter().map(|base| (base.backup.as_str(), base.at)).collect();
+    let mut backups: Vec<_> = bases.iter().map(backup_of).collect();
     let expired = |objects: &Objects, backups: &[_], day| {
         upkeep::expired(
             &Catalog::from_objects(objects),
@@ -246,9 +262,11 @@ fn pruning_keeps_every_moment_of_its_period_even_if_it_is_interrupted() {
     let left: Vec<u64> = Catalog::from_objects(&objects).bases().map(|(_, base)| base.revision.0).collect();
     assert_eq!(left, [72, 96, 120, 144, 168, 192, 204, 216, 234]);
     assert_eq!(objects.len(), left.len() + 169);
+    assert_eq!(expired(&objects, &backups, 99), Vec::<String>::new(), "the clock may be ahead");
     // A stopped log has the newest data, until there is a later backup.
-    assert!(expired(&objects, &backups, 99).len() < objects.len() - 6);
-    backups.push(("later", Timestamp::from_unix_millis(50 * DAY)));
+    backups.push(backup_of(&base(239, 49 * DAY)));
+    assert!(expired(&objects, &backups, 99).len() < objects.len() - 6, "its date is later, but not its data");
+    backups.push(backup_of(&base(240, 50 * DAY)));
     assert_eq!(expired(&objects, &backups, 99).len(), objects.len());
 }
 

@@ -3,9 +3,10 @@
 use super::*;
 use crate::drift::judge::Judge;
 use crate::drift::restorable;
+use crate::facts::identity::KnownBackup;
 use crate::plan::commands::rebuild::outlook::RestoreOutlook;
 use crate::spec::model::BackupPolicy;
-use crate::units::Problem;
+use crate::units::{Age, Problem};
 
 /// Returns how many findings and how much advice a backup without the keys of Kubernetes gets.
 fn without_kubernetes_keys(change: impl FnOnce(&mut BackupPolicy)) -> (usize, usize) {
@@ -38,4 +39,23 @@ fn an_encrypted_backup_without_the_keys_of_kubernetes_is_a_finding_until_the_spe
         policy.declines_keys = true;
     });
     assert_eq!(declined, (0, 1));
+}
+
+#[test]
+fn a_date_in_the_future_shows_nothing_to_be_recent() {
+    let hours = |count: u64| std::time::Duration::from_secs(count * 3600);
+    let taken = |taken_at| KnownBackup { taken_at, is_moment: false, ..crate::plan::tests::recover::logged(5) };
+    let judged = |backups: &[&KnownBackup]| {
+        let mut case = scenario(healthy("3.5.37")).policy(|policy| policy.backup = Some(Age::from_days(1)));
+        case.memory.newest_backup = Ok(NewestBackup::among(backups, now()));
+        case
+    };
+    let future = taken(now() + hours(3));
+    judged(&[&future]).assert_findings(&[Check::BackupRecent]);
+    judged(&[&taken(now() - hours(30)), &future]).assert_findings(&[Check::BackupRecent]);
+    assert!(judged(&[&taken(now() - hours(1)), &future]).drift().is_none());
+
+    let mut logged = scenario(healthy("3.5.37"));
+    logged.memory.log_until = Some(Ok(now() + hours(3)));
+    logged.assert_findings(&[Check::LogCurrent]);
 }

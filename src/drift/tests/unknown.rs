@@ -46,6 +46,19 @@ fn no_check_disappears_with_its_source() {
 }
 
 #[test]
+fn a_damaged_baseline_is_reported_even_after_an_observation_has_filled_it() {
+    let mut case = scenario(healthy("3.5.37"));
+    let text = serde_json::to_vec(&case.memory.as_left).unwrap();
+    assert_eq!(Some(Baseline::parse(&text)), case.memory.as_left);
+    for damaged in [&text[..0], &text[..text.len() / 2], b"{}"] {
+        let filled = Baseline::parse(damaged).with_new_members(&case.situation.inventory, &KNOWLEDGE);
+        case.memory.as_left = Some(Baseline::parse(&serde_json::to_vec(&filled).unwrap()));
+        case.assert_findings(&[Check::BaselineIntact]);
+        assert!(case.drift().unknown().any(|result| result.check == Check::OptionsUnchanged));
+    }
+}
+
+#[test]
 fn only_the_gap_is_ignored_and_not_the_finding() {
     let ignoring = |situation| {
         scenario(situation).policy(|policy| {

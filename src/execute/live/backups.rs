@@ -76,8 +76,11 @@ impl Backups for World {
         }
         // Whoever restores may yet want any of the others.
         let pruned = match plan.kind().restores() {
-            true => Ok(Vec::new()),
-            false => repository.prune(&self.cluster, &self.backup_scope, &self.needed_backups),
+            true => Ok(()),
+            false => repository
+                .surplus(&self.cluster, &self.backup_scope, &self.needed_backups, Some(&taken.manifest.id))
+                .await
+                .and_then(|surplus| repository.prune(surplus)),
         };
         let manifest = taken.manifest;
         let detail = Detail::Backup {

@@ -129,6 +129,11 @@ catalogue! {
         "A paused, interrupted or failed run leaves the cluster in an intermediate state.",
         ["Run ", quorate!("plan"), " to see the remaining steps, and ", quorate!("runs", "show", "ID"),
          " to see what was done."];
+    BaselineIntact: "baseline-intact", drift Warning Undeclared,
+        "The drift baseline in the state has not been damaged since it was last accepted.",
+        "Without it, a manual change of a unit, an option or a peer URL cannot be found. So `maintain` starts no member.",
+        ["Copy the state's as-left-CLUSTER.json back if you have it elsewhere. Otherwise review the members' units and \
+          options, and run ", quorate!("apply"), ", which accepts them as they are if it has nothing to do."];
     NothingOwed: "nothing-owed", plan Refusal, drift Critical Undeclared,
         harmless "The plan stops no other member, or is a repair. Any other runs the hooks first.",
         "No run has left a member's turn or its `after_start` hooks unfinished, and no job of `maintain` has failed.",

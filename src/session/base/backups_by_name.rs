@@ -7,7 +7,6 @@ use parking_lot::Mutex;
 
 use crate::backup::log::{ChangeLog, ReplayedId};
 use crate::backup::{BackupError, BackupScope, Listing, Repository, StoredBackup, Trust};
-use crate::erased::Order as _;
 use crate::facts::identity::KnownBackup;
 use crate::spec::model::{BackupPolicy, Cluster};
 use crate::units::{ClusterName, Hinted, Problem};
@@ -56,9 +55,10 @@ fn with_last_moments(cluster: &Cluster, mut backups: Vec<KnownBackup>) -> Vec<Kn
     if backups.is_empty() {
         return backups;
     }
-    let catalog = ChangeLog::of(cluster, &BackupScope::by_name(&cluster.name)).catalog().unwrap_or_default();
+    let catalog = ChangeLog::of(cluster, &BackupScope::by_name(&cluster.name)).credible_catalog().unwrap_or_default();
     for (base, end) in catalog.bases_with_ends() {
-        let Some(backup) = backups.iter_mut().find(|backup| backup.id == base.backup) else { continue };
+        let Some(place) = backups.iter().position(|backup| backup.id == base.backup) else { continue };
+        let backup = &mut backups[place];
         backup.served_until = backup.served_until.max(end.until);
         if end.last <= base.revision {
             continue;
@@ -70,10 +70,20 @@ fn with_last_moments(cluster: &Cluster, mut backups: Vec<KnownBackup>) -> Vec<Kn
             is_moment: true,
             ..backup.clone()
         };
-        backups.push(moment);
+        let earlier = backups[place..].iter().take_while(|backup| !follows(backup, &moment)).count();
+        backups.insert(place + earlier, moment);
     }
-    backups.order_by_key(|backup| backup.taken_at);
     backups
+}
+
+/// Whether a backup that follows the base of a moment also follows the moment. A log may go on into another history, whose
+/// revisions cannot be compared with those of its base.
+fn follows(backup: &KnownBackup, moment: &KnownBackup) -> bool {
+    let is_same_history = moment.record.as_ref().is_some_and(|record| record.is_in_history(backup));
+    if is_same_history && backup.cluster_id == moment.cluster_id {
+        return (backup.revision, backup.taken_at) > (moment.revision, moment.taken_at);
+    }
+    backup.taken_at > moment.taken_at
 }
 
 fn read(policy: &BackupPolicy) -> Listed {

@@ -113,7 +113,7 @@ impl Registry {
     }
 
     pub fn baseline(&self, cluster: &ClusterName) -> Result<Option<Baseline>, StateError> {
-        Ok(self.state.stored_baseline(cluster)?.and_then(|text| serde_json::from_slice(&text).ok()))
+        Ok(self.state.stored_baseline(cluster)?.as_deref().map(Baseline::parse))
     }
 
     /// A cluster may have several, because a restore changes its ID.

@@ -21,6 +21,9 @@ impl Session {
         frontend.report(ApplyProgress::Planned(&planned.plan));
         if planned.plan.is_empty() && planned.plan.later.is_empty() {
             let changed = self.accept_baseline(&planned.live);
+            if self.accept_baseline_after_damage() {
+                frontend.report(ApplyProgress::BaselineReplaced);
+            }
             self.mark_hosts(&planned.live, &|_| ()).await;
             if !changed.is_empty() || self.baseline().is_some_and(|baseline| baseline.setup_changed_by.is_some()) {
                 let live = &planned.live;

@@ -60,6 +60,8 @@ pub(crate) enum ApplyProgress<'a> {
     Planned(&'a Plan),
     /// There is nothing to do, and the changed startup options of these members are now the drift baseline.
     BaselineAccepted(&'a [MemberName]),
+    /// There is nothing to do, and the members as they are have replaced a damaged drift baseline.
+    BaselineReplaced,
     /// The run changes nothing more, although its connections are still open.
     RunEnded,
     Soaking {

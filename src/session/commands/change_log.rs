@@ -5,7 +5,7 @@ use std::path::Path;
 use serde::Serialize;
 
 use super::backup::BackupSummary;
-use crate::backup::log::{Base, ChangeLog, Inherited, LogCheck, Restorable, tail_digest};
+use crate::backup::log::{Base, ChangeLog, Inherited, LogCheck, Restorable, TIME_TOLERANCE, tail_digest};
 use crate::backup::{BackupError, Identities, Repository, StoredBackup};
 use crate::etcd::{Client, EtcdError, MAX_WATCHED_BACKLOG, Watched};
 use crate::facts::log_damage::LogDamage;
@@ -109,6 +109,10 @@ pub(in crate::session) async fn add_base(
     }
     let end = log.end(&catalog).map_err(|error| error.problem())?;
     let Some((end, revision)) = end.zip(backup.revision) else { return Ok(()) };
+    // A base that is dated too early would be restored for moments before its writes.
+    if end.until.since(Timestamp::now()) > TIME_TOLERANCE {
+        return Err(Problem::observed("this machine's clock is behind the recorder's"));
+    }
     let continues = async {
         let status = client.status().await?;
         let backlog = client.linearizable_read().await?.0.checked_sub(end.revision.0);

@@ -339,9 +339,7 @@ pub(in crate::session) fn newest_backup(inventory: &Inventory) -> Result<Option<
     if let Some(Err(error)) = &found.backups {
         return Err(error.clone());
     }
-    let newest = found.own_backups().next_back();
-    let interval = drift::schedule::interval(found.own_backups());
-    Ok(newest.map(|backup| NewestBackup { id: backup.id.clone(), taken_at: backup.taken_at.whole_second(), interval }))
+    Ok(NewestBackup::among(&found.own_backups().collect::<Vec<_>>(), Timestamp::now()))
 }
 
 fn is_routine(plan: &Plan) -> bool {

@@ -10,8 +10,8 @@ use crate::session::stored::origin::doubts_about;
 pub(crate) const LATEST: &str = "latest";
 
 impl Session {
-    /// Returns the cluster's newest backup that can be restored. If none can, returns the newest all the same, so that the
-    /// restore's refusal gives the reason.
+    /// Returns the backup with the cluster's newest data that can be restored. If none can, returns the newest all the same, so
+    /// that the restore's refusal gives the reason.
     pub(crate) async fn latest_backup(&self) -> Result<StoredBackup, SessionError> {
         Box::pin(self.settle_backup_scope()).await?;
         let repository = Repository::of(&self.cluster.backup);
@@ -19,10 +19,16 @@ impl Session {
         // Otherwise a repeated restore would undo the first.
         backups.retain(|backup| !backup.manifest.precedes_restore);
         let trust = self.trust();
+        let mut dated_in_future = None::<&StoredBackup>;
         for backup in backups.iter().rev().filter(|backup| self.is_worth_restoring(&backup.manifest)) {
             let doubts = doubts_about(backup, &repository, &self.state, &trust).map_err(SessionError::NotRestorable)?;
             if trust.passes_over(&doubts).is_none() {
-                return Ok(backup.clone());
+                // An impossible date gains a backup nothing, and must not cost the writes that only it has.
+                let later = dated_in_future.filter(|other| other.manifest.has_later_data_than(&backup.manifest));
+                return Ok(later.unwrap_or(backup).clone());
+            }
+            if trust.refuses(&doubts).is_none() {
+                dated_in_future.get_or_insert(backup);
             }
         }
         backups.pop().ok_or_else(|| {

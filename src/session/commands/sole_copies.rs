@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::backup::{Identities, StoredBackup};
 use crate::erased::join_all;
+use crate::facts::log_end::AsideData;
 use crate::observe::wal::read_aside;
 use crate::plan::commands::sole_copies::{BackupEnd, DataReplacement, ReplacedData, replaced_by, sole_copies};
 use crate::plan::model::Kind;
@@ -28,7 +30,28 @@ impl Session {
             Some(ReplacedData { run, member, path: &leftover.path, data: read_aside(host, &leftover.path).await })
         });
         let found: Vec<ReplacedData<'_>> = join_all(each).await.into_iter().flatten().collect();
-        Ok(sole_copies(&found, &runs))
+        let mut kept = sole_copies(&found, &runs);
+
+        // So far, only the manifests say that the backups have the rest.
+        let mut checked = runs.clone();
+        let covered = found.iter().filter(|one| one.data != AsideData::Empty && !kept.contains(one.path));
+        for run in covered.map(|one| one.run).collect::<BTreeSet<_>>() {
+            checked.insert(run.to_owned(), DataReplacement::AfterBackups(self.intact_backups(run).await?));
+        }
+        kept.extend(sole_copies(&found, &checked));
+        Ok(kept)
+    }
+
+    /// Reads the backups of a run. One that cannot be read covers nothing, whatever the reason.
+    async fn intact_backups(&self, run: &str) -> Result<Vec<BackupEnd>, SessionError> {
+        let mut intact = Vec::new();
+        for backup in kept_backups(&self.state.run(run)?) {
+            let Ok(repository) = self.repository_of(&backup) else { continue };
+            if repository.verify(&backup, &Identities::default()).await.is_ok() {
+                intact.push(end_of(&backup));
+            }
+        }
+        Ok(intact)
     }
 
     /// Returns the runs that have replaced the cluster's data, by their IDs. An unreadable run may be one of them.
@@ -55,6 +78,9 @@ impl Session {
 }
 
 fn backup_ends(run: &StoredRun) -> Vec<BackupEnd> {
-    let manifests = kept_backups(run).into_iter().map(|backup| backup.manifest);
-    manifests.map(|manifest| BackupEnd { cluster_id: manifest.cluster_id, index: manifest.raft_index }).collect()
+    kept_backups(run).iter().map(end_of).collect()
+}
+
+fn end_of(backup: &StoredBackup) -> BackupEnd {
+    BackupEnd { cluster_id: backup.manifest.cluster_id, index: backup.manifest.raft_index }
 }

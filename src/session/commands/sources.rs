@@ -52,13 +52,7 @@ impl Session {
         {
             return Err(SessionError::Refused(copy::not_the_source(&source)));
         }
-        let now = Timestamp::now();
-        // The recorder's clock may be ahead of this one, so the log is asked first.
-        let route = |log: &Restorable| match (log.route(target), target) {
-            (Err(_), Target::Time(wanted)) if wanted > now => Err(LogError::Future { wanted, now }),
-            (route, _) => route,
-        };
-        self.replay(&self.change_log(), route, events).await
+        self.replay(&self.change_log(), |log| log.route_as_of(target, Timestamp::now()), events).await
     }
 
     /// Whether the user has named a place, and not something in the cluster's own store.

@@ -94,7 +94,9 @@ impl Session {
         let hold = self.observe_holds(live).await?.iter().find(|hold| hold.covers(name)).map(Hold::to_string);
         let doubt = Survey::from_inventory(inventory).member(name).and_then(doubt_about_next_start);
         let is_edited = self.edited_members(inventory).contains(name);
-        Ok(hold.or(doubt).or_else(|| is_edited.then(|| "its unit was edited since the last apply".to_owned())))
+        Ok(hold
+            .or(doubt)
+            .or_else(|| is_edited.then(|| "its unit may have been edited since the last apply".to_owned())))
     }
 
     /// Makes a plan that disrupts members heed the reservation, and finish the turns that earlier runs have left.

@@ -26,6 +26,16 @@ impl Session {
         changed
     }
 
+    /// Ends the report of a damaged baseline, and returns whether there was one. A run does not end it, because it may be
+    /// unattended, and its plan shows nothing of what it leaves alone.
+    pub(in crate::session) fn accept_baseline_after_damage(&self) -> bool {
+        let Some(before) = self.baseline().filter(|baseline| baseline.was_damaged) else { return false };
+        let mut next = before.clone();
+        next.was_damaged = false;
+        self.save_baseline(&before, &next);
+        true
+    }
+
     /// A member that is observed for the first time has no baseline, so its current options become one.
     pub(in crate::session) fn remember_new_members(&self, inventory: &Inventory, evidence: &Evidence) -> Baseline {
         let before = self.baseline().unwrap_or_default();
@@ -145,7 +155,20 @@ impl Session {
     }
 
     pub(in crate::session) fn baseline(&self) -> Option<Baseline> {
-        serde_json::from_slice(&self.state.baseline(&self.cluster.name)).ok()
+        let text = self.state.baseline(&self.cluster.name);
+        if !text.is_empty() {
+            return Some(Baseline::parse(&text));
+        }
+        // A bucket leaves no object half written, and one that has just failed is not waited for again.
+        if self.cluster.shared_state.is_some() {
+            return None;
+        }
+        match self.state.stored_baseline(&self.cluster.name) {
+            // A crash can leave the file empty.
+            Ok(stored) => stored.as_deref().map(Baseline::parse),
+            // A state that cannot be read at all is reported as such.
+            Err(_) => self.state.run_ids().is_ok().then(Baseline::damaged),
+        }
     }
 
     fn save_baseline(&self, before: &Baseline, next: &Baseline) {

@@ -185,12 +185,13 @@ impl Session {
     }
 
     /// Removes the backups that the retention policy does not keep.
-    pub fn prune(&self) -> Result<(), SessionError> {
-        let policy = &self.cluster.backup;
+    pub async fn prune(&self) -> Result<(), SessionError> {
+        let repository = Repository::of(&self.cluster.backup);
         let scope = self.backup_scope();
         let needed = needed_backups(&self.state, &self.cluster, &scope, None)?;
+        let surplus = repository.surplus(&self.cluster, &scope, &needed, None).await?;
         self.lock.as_ref().map_or(Ok(()), |lock| lock.check())?;
-        Ok(Repository::of(policy).prune(&self.cluster, &scope, &needed).map(drop)?)
+        Ok(repository.prune(surplus)?)
     }
 }
 

@@ -137,6 +137,7 @@ pub(crate) fn service_event_text(cluster: &ClusterName, event: &ServiceEvent, at
                 Break::NoLog => (Tone::Plain, ""),
                 Break::Compacted => (Tone::Warn, " again, because etcd has compacted revisions that it lacks,"),
                 Break::Rewound => (Tone::Warn, " again, because the cluster no longer has its history,"),
+                Break::ClockJumped => (Tone::Warn, " again, because the clock has jumped,"),
                 Break::Skipped => (Tone::Warn, " again, because etcd left out a revision,"),
                 Break::TooLarge => (
                     Tone::Warn,

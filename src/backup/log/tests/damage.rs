@@ -232,10 +232,32 @@ async fn a_file_that_is_copied_back_counts_again() {
 async fn a_loss_is_reported_until_it_is_older_than_keep_log() {
     let store = Store::recorded().await;
     std::fs::remove_dir_all(store.dir.path().join("b11")).unwrap();
+    // Without a later backup, a log that has stopped does not age.
+    store.add_base(TimelineId { number: 2, ..TIMELINE }, 19).await;
     let week = store.log.retention.keep_log.duration().as_secs() * SECOND;
-    for (now, reports) in [(week + 13 * PACE, 1), (week + 15 * PACE, 0)] {
+    for (now, reports) in [(week + 13 * PACE, 1), (week + 15 * PACE, 0), (week + 17 * PACE, 0)] {
         let round = store.upkeep.run(Timestamp::from_unix_millis(now)).await;
         assert_eq!(round.restorable.unwrap().damage(Timestamp::from_unix_millis(now)).len(), reports, "{now}");
     }
     assert!(store.log.catalog().unwrap().bases().all(|(_, base)| base.backup != "b11"));
+}
+
+#[tokio::test]
+async fn nothing_expires_for_a_base_that_is_damaged() {
+    let store = Store::recorded().await;
+    store.add_base(TimelineId { number: 2, ..TIMELINE }, 19).await;
+    let snapshot = store.dir.path().join("b14/snapshot.db");
+    let mut bytes = std::fs::read(&snapshot).unwrap();
+    bytes[100] ^= 1;
+    std::fs::write(&snapshot, bytes).unwrap();
+    let now = Timestamp::from_unix_millis(17 * PACE) + store.log.retention.keep_log.duration();
+
+    let error = store.log.clone().prune(now).await.unwrap_err();
+    assert!(matches!(&error, BackupError::StayingDamaged { id, .. } if id == "b14"), "{error}");
+    assert_eq!(listed(&store.log.restorable().unwrap()).len(), 18);
+
+    store.log.clone().prune(now).await.unwrap();
+    let restorable = store.log.restorable().unwrap();
+    assert!(listed(&restorable).into_iter().eq(11..=19));
+    assert_eq!(store.restore(&restorable.route(Target::Revision(Revision(15))).unwrap()).await.unwrap(), 15);
 }

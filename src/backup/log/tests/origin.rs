@@ -62,11 +62,11 @@ async fn a_replay_reports_what_is_neither_proved_nor_encrypted() {
 }
 
 #[tokio::test]
-async fn a_segment_from_the_future_is_ignored() {
+async fn a_segment_from_the_future_is_replayed_but_its_date_shows_nothing() {
     let mut fixture = Fixture::up_to(2);
     fixture.write(3, Timestamp::now().unix_millis() + 30 * DAY);
-    assert_eq!(fixture.value(Target::Latest).await, "2");
-    assert!(fixture.log.catalog().unwrap().until() < Some(Timestamp::now()));
+    assert_eq!(fixture.value(Target::Latest).await, "3");
+    assert!(fixture.log.credible_catalog().unwrap().until() < Some(Timestamp::now()));
 }
 
 #[test]

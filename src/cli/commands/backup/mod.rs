@@ -249,14 +249,15 @@ fn list(args: &ListArgs, context: &Context) -> Result<Exit, Failure> {
 
 fn prune(args: &PruneArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
-    runtime()?.block_on(session.settle_backup_scope()).map_err(|error| session_failure(error, &session))?;
+    let runtime = runtime()?;
+    runtime.block_on(session.settle_backup_scope()).map_err(|error| session_failure(error, &session))?;
     if !args.dry_run {
         session::lock_for_task(context, &mut session, "backup prune")?;
-        session.change_log().prune(Timestamp::now()).map_err(|error| failure_of(error.into()))?;
+        runtime.block_on(session.change_log().prune(Timestamp::now())).map_err(|error| failure_of(error.into()))?;
     }
     let mut pruning = session.pruning().map_err(failure_of)?;
     if !args.dry_run {
-        session.prune().map_err(failure_of)?;
+        runtime.block_on(session.prune()).map_err(failure_of)?;
         let left = session.pruning().map_err(failure_of)?.remove;
         let retained = pruning.remove.extract_if(.., |backup| left.iter().any(|it| it.path == backup.path));
         pruning.keep.extend(retained.map(|backup| (backup, "the store does not allow removing it yet".to_owned())));

@@ -6,7 +6,6 @@ use tokio::time::sleep;
 
 use super::{Due, End, Host, RETRY_DELAY, Recorder, ServiceEvent, Task, blocking, retry};
 use crate::backup::log::{Base, TimelineId};
-use crate::units::Timestamp;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// A backup fails while another run has the lock. The delay before the next attempt doubles up to this.
@@ -19,10 +18,11 @@ impl<H: Host> Recorder<'_, H> {
         loop {
             sleep(POLL_INTERVAL).await;
             let Some((timeline, setup)) = self.timeline().zip(self.setup.get()) else { continue };
+            let Some(now) = self.clock.get().now() else { continue };
             let reason = match self.base.borrow().as_ref().filter(|(of, _)| *of == timeline) {
                 None => Due::NoBase,
                 Some((_, base)) if base.setup != setup => Due::Setup,
-                Some((_, base)) if Timestamp::now().since(base.at) >= interval => Due::Schedule,
+                Some((_, base)) if now.since(base.at) >= interval => Due::Schedule,
                 Some(_) => continue,
             };
             if self.reopen().is_none() {
@@ -35,8 +35,10 @@ impl<H: Host> Recorder<'_, H> {
             match self.host.take_backup().await {
                 Ok(backup) => {
                     let revision = backup.revision.unwrap_or_default();
-                    self.add_base(timeline, Base { revision, at: Timestamp::now(), setup, backup: backup.id.clone() })
-                        .await;
+                    // After a jump of the clock, the timeline ends, and the next one gets a base of its own.
+                    if let Some(at) = self.clock.get().now() {
+                        self.add_base(timeline, Base { revision, at, setup, backup: backup.id.clone() }).await;
+                    }
                     self.host.report(ServiceEvent::BackedUp { backup });
                     announced = None;
                 }

@@ -4,6 +4,7 @@
 //! for the outage of another. Everything that a restart needs is in the log itself.
 
 mod bases;
+mod clock;
 mod read;
 mod receive;
 mod store;
@@ -15,6 +16,7 @@ use std::time::Duration;
 use serde::Serialize;
 use tokio::sync::Notify;
 
+use self::clock::SteadyClock;
 use super::backup::BackupSummary;
 use crate::backup::log::{Base, BlockQueue, ChangeLog, Extent, Inherited, TimelineId, Upkeep};
 use crate::backup::{BackupError, load_signing_key};
@@ -104,6 +106,8 @@ pub(crate) enum Break {
     TooLarge,
     /// The recorder has failed to read the missed revisions several times.
     Backlog,
+    /// The clock no longer agrees with the times in the log.
+    ClockJumped,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -145,6 +149,8 @@ struct Recorder<'a, H> {
     /// `None` until there is a timeline.
     queue: RefCell<Option<BlockQueue>>,
     newest_timeline: Option<TimelineId>,
+    /// The clock of the current timeline.
+    clock: Cell<SteadyClock>,
     /// Why the timeline cannot be continued.
     broken: Cell<Option<Break>>,
     /// The attempts to read missed revisions since one was last recorded.
@@ -252,6 +258,7 @@ impl<'a, H: Host> Recorder<'a, H> {
             signing_key,
             cluster,
             newest_timeline,
+            clock: Cell::new(SteadyClock::start()),
             broken: Cell::default(),
             attempts: Cell::default(),
             sealed: Notify::new(),

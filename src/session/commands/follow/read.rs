@@ -7,9 +7,10 @@ use std::time::{Duration, Instant};
 
 use tokio::time::{sleep, timeout};
 
+use super::clock::SteadyClock;
 use super::receive::Receiver;
 use super::{Break, End, Host, RETRY_DELAY, Recorder, ServiceEvent, Task, advised};
-use crate::backup::log::{BlockQueue, Position, TimelineId};
+use crate::backup::log::{BlockQueue, Position, TIME_TOLERANCE, TimelineId};
 use crate::erased::Order as _;
 use crate::etcd::{Client, EtcdError, MAX_WATCHED_BACKLOG};
 use crate::facts::survey::Survey;
@@ -66,8 +67,13 @@ struct QuorumRead {
     asked: Timestamp,
 }
 
-async fn linearizable_read(client: &Client) -> Result<QuorumRead, Lost> {
-    let asked = Timestamp::now();
+/// Returns the time for the log, or ends the timeline.
+pub(super) fn time_by(clock: SteadyClock) -> Result<Timestamp, Lost> {
+    clock.now().ok_or(Lost::Timeline(Break::ClockJumped))
+}
+
+async fn linearizable_read(client: &Client, clock: SteadyClock) -> Result<QuorumRead, Lost> {
+    let asked = time_by(clock)?;
     let silent =
         |_| Lost::Member(format!("{}: no response to a quorum read within {READ_TIMEOUT:?}", client.label()).into());
     let revision = timeout(READ_TIMEOUT, client.linearizable_read()).await.map_err(silent)??;
@@ -152,11 +158,12 @@ impl<H: Host> Recorder<'_, H> {
 
     async fn watch(&self, member: &MemberName, client: &Client, members: &Members<'_>) -> Result<Infallible, Lost> {
         self.wait_for_store().await;
-        let QuorumRead { revision, asked } = linearizable_read(client).await?;
+        let clock = SteadyClock::start();
+        let QuorumRead { revision, asked } = linearizable_read(client, clock).await?;
         if client.status().await?.cluster_id != members.cluster_id {
             return Err(Lost::Cluster);
         }
-        let start = self.choose_timeline(members.cluster_id, revision, asked)?;
+        let start = self.choose_timeline(members.cluster_id, revision, asked, clock)?;
         let backlog = revision.0 - start.revision.0;
         let needs_snapshot = backlog > MAX_WATCHED_BACKLOG || self.attempts.get() >= WATCH_ATTEMPTS;
         // The last recorded revision comes first, to be compared.
@@ -195,13 +202,23 @@ impl<H: Host> Recorder<'_, H> {
         }
     }
 
-    fn choose_timeline(&self, cluster_id: ClusterId, revision: Revision, until: Timestamp) -> Result<Position, Lost> {
+    /// `until` is by `clock`, which a new timeline keeps.
+    fn choose_timeline(
+        &self,
+        cluster_id: ClusterId,
+        revision: Revision,
+        until: Timestamp,
+        clock: SteadyClock,
+    ) -> Result<Position, Lost> {
         let reason = match (self.with_queue(|queue| queue.position()), self.broken.get()) {
             (None, _) if self.newest_timeline.is_some_and(|newest| newest.cluster_id != cluster_id) => Break::Rewound,
             (None, _) => Break::NoLog,
             (Some(known), _) if known.timeline.cluster_id != cluster_id || known.revision > revision => Break::Rewound,
             (Some(_), Some(reason)) => reason,
             (Some(_), None) if self.attempts.get() >= MAX_ATTEMPTS => Break::Backlog,
+            (Some(_), None) if self.clock.get().now().is_none() => Break::ClockJumped,
+            // The previous recorder's clock was ahead of this one.
+            (Some(known), None) if known.until.since(until) > TIME_TOLERANCE => Break::ClockJumped,
             (Some(known), None) => return Ok(known),
         };
         let number = self.timeline().or(self.newest_timeline).map_or(1, |timeline| timeline.number.saturating_add(1));
@@ -212,6 +229,7 @@ impl<H: Host> Recorder<'_, H> {
             let recipients = self.cluster.backup.encrypt_to.clone();
             self.queue.replace(Some(BlockQueue::new(position, recipients, self.signing_key.clone())));
         }
+        self.clock.set(clock);
         self.broken.set(None);
         self.attempts.set(0);
         self.host.report(ServiceEvent::NewTimeline { revision, reason });
@@ -222,7 +240,7 @@ impl<H: Host> Recorder<'_, H> {
     async fn confirm(&self, client: &Client, is_compared: &Cell<bool>) -> Result<Infallible, Lost> {
         let started = Instant::now();
         loop {
-            let QuorumRead { revision, asked } = linearizable_read(client).await?;
+            let QuorumRead { revision, asked } = linearizable_read(client, self.clock.get()).await?;
             if is_compared.get() || started.elapsed() > READ_TIMEOUT {
                 self.with_queue(|queue| queue.confirm(revision, asked));
             }

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
-use super::read::{Lost, READ_TIMEOUT, WATCH_ATTEMPTS};
+use super::read::{Lost, READ_TIMEOUT, WATCH_ATTEMPTS, time_by};
 use super::{Break, Host, Recorder, Task};
 use crate::backup::log::{Position, tail_digest};
 use crate::etcd::{Backlog, Client, Transaction, Watch, WatchEnd, Watched};
 use crate::session::commands::restore_keys::live_leases;
-use crate::units::{Hinted, Problem, Revision, Timestamp};
+use crate::units::{Hinted, Problem, Revision};
 
 /// A watch that is behind and delivers nothing for this long is given up.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -44,7 +44,7 @@ impl<'a, H: Host> Receiver<'a, H> {
     /// Records the revisions up to `until` from a snapshot.
     pub async fn catch_up(&mut self, until: Revision, scratch: &Path) -> Result<(), Lost> {
         // They were all written by now, and before those that the watch receives meanwhile.
-        let at = Timestamp::now().unix_millis();
+        let at = time_by(self.recorder.clock.get())?.unix_millis();
         // Each failure brings a gap closer, so it is reported even if another member can still be tried.
         let recorder = self.recorder;
         let failed = |problem: Problem| {
@@ -121,6 +121,9 @@ impl<'a, H: Host> Receiver<'a, H> {
             return Err(if is_at_start { Lost::Timeline(Break::Skipped) } else { Lost::Cluster });
         }
         let Some(newest) = transactions.last().map(|transaction| Revision(transaction.revision)) else { return Ok(()) };
+        // The watch has dated them, perhaps while the clock was ahead.
+        let now = time_by(recorder.clock.get())?.unix_millis();
+        transactions.iter_mut().for_each(|transaction| transaction.at = transaction.at.min(now));
         let changes = transactions.iter().flat_map(|transaction| &transaction.changes);
         let ttls = live_leases(self.client, changes.map(|change| &change.record)).await?;
         if recorder.with_queue(|queue| queue.add(transactions, ttls)).transpose()? == Some(true) {

@@ -221,7 +221,10 @@ impl Session {
                 cluster.members.retain(|member| is_listed(member.name.as_str()));
                 let mut source = open(cluster)?;
                 source.lock_for_run("rehearse")?;
-                source.state.save_baseline(&self.cluster.name, &self.state.baseline(&self.cluster.name));
+                let baseline = self.state.baseline(&self.cluster.name);
+                if !baseline.is_empty() {
+                    source.state.save_baseline(&self.cluster.name, &baseline);
+                }
                 let only_progress = |event: Event| {
                     if matches!(event, Event::Progress { .. }) {
                         events(event);

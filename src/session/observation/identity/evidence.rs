@@ -93,6 +93,18 @@ impl Session {
         self.cluster.shared_state.is_some() && !plan.declared.members.iter().any(|member| is_declared(&member.address))
     }
 
+    /// Like [`Self::latest_rewind`], at the end of a run. If that run has rewound the cluster, it did so after all that was on
+    /// record before it, even if a wrong clock has dated either.
+    pub(super) fn rewind_after(&self, run: &str, before: Option<&IdentityRecord>) -> Option<Rewind> {
+        let mut rewind = self.latest_rewind()?;
+        if let Some(updated_at) = before.and_then(IdentityRecord::last_updated)
+            && self.state.run(run).is_ok_and(|run| has_rewound(&run))
+        {
+            rewind.ended = rewind.ended.max(updated_at.next_millisecond());
+        }
+        Some(rewind)
+    }
+
     pub(super) fn latest_rewind(&self) -> Option<Rewind> {
         let runs = changing_runs(&self.state, &self.cluster.name).ok()?.take(MAX_RUNS_READ);
         let mut rewinds = runs.filter_map(|(_, run)| run.ok()).filter(has_rewound);

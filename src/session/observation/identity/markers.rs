@@ -84,7 +84,7 @@ impl Session {
             now: Timestamp::now(),
             recorded: baseline.identity,
             branches: baseline.other_branches,
-            rewind: Lookup::Made(self.latest_rewind()),
+            rewind: Lookup::Made(self.rewind_after(run, before.own_record())),
             backups: Lookup::Made(Ok(Vec::new())),
             ..Evidence::default()
         };

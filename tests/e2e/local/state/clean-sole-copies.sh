@@ -29,12 +29,18 @@ m1 put order in-the-backup
 restore
 assert_file "$(set_aside_with in-the-backup)"
 
+log "that backup is damaged afterwards"
+m1 put order in-a-damaged-backup
+restore
+printf XXXX | dd of="$STORE/$(basename "$(dirname "$(journal)")")/snapshot.db" bs=1 seek=9000 conv=notrunc status=none
+
 # The data of the last restore is kept in any case.
 restore
 run_expect 0 quorate clean -auto-approve
 assert_contains "$OUT" "writes that no backup has"
 assert_file "$(set_aside_with only-on-the-host)"
 assert_file "$(set_aside_with after-the-backup | head -n 1)"
+assert_file "$(set_aside_with in-a-damaged-backup)"
 assert_no_output "data that a backup has" set_aside_with in-the-backup
 
 run_expect 0 quorate clean -auto-approve -include-rollback
