@@ -183,6 +183,9 @@ impl Sim {
         if self.scenario.work == Work::Recover && self.is_true_of_recovery(rule) {
             return true;
         }
+        if self.nested && self.is_true_for_colleague(rule) {
+            return true;
+        }
         let mut members = world.present();
         let any = |what: &dyn Fn(MemberNo) -> bool| world.present().any(what);
         match rule {

@@ -136,6 +136,16 @@ impl Sim {
         applied.map(drop)
     }
 
+    /// Returns whether a refusal is true of a change of members that a colleague finds half done, without its history or options.
+    pub(super) fn is_true_for_colleague(&self, rule: &str) -> bool {
+        let world = &self.world;
+        match rule {
+            "no-learner" => world.list().seats.iter().flatten().any(|seat| seat.is_learner),
+            "member-found" => world.present().any(|no| !world.members[no].has_data),
+            _ => false,
+        }
+    }
+
     /// Once a marker file says that the data is being replaced, `status` warns against this.
     fn start_by_hand(&mut self) {
         if self.world.members.iter().any(|member| member.replacement.marker.is_some()) {

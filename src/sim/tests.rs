@@ -114,7 +114,7 @@ const FRESH_SEED_TIME: Duration = Duration::from_secs(5);
 const MAX_SEEDS: u64 = 4_000;
 
 /// A seed that detects each mutation that early seeds miss. If it stops working, all seeds are tried.
-const FOUND_LATE: [(&str, u64); 17] = [
+const FOUND_LATE: [(&str, u64); 19] = [
     ("no-quorum-gate", 513),
     ("no-health-gate", 27),
     ("put-back-swallowed", 162),
@@ -128,10 +128,12 @@ const FOUND_LATE: [(&str, u64); 17] = [
     ("timer-after-halt", 764),
     ("no-fence", 30),
     ("link-ignored", 71),
-    ("stop-while-down", 341),
+    ("stop-while-down", 371),
     ("removes-without-quorum", 101),
     ("stop-all-halfway", 135),
     ("join-options-seen", 170),
+    ("sleep-unnoticed", 70),
+    ("wakes-unobserving", 91),
 ];
 
 /// Also checks that the seeds exercise completed rungs, rolled-back members, controller deaths and refusals.

@@ -1,6 +1,6 @@
 //! The members that a run relies on to stay stopped.
 
-use super::Engine;
+use super::{Engine, Phase};
 use crate::plan::model::{Action, MembershipChange};
 use crate::units::MemberName;
 
@@ -11,8 +11,10 @@ impl<'p> Engine<'p> {
         if !self.is_forcing() && !pending.any(|step| matches!(step.action, Action::ReplaceData(_))) {
             return Vec::new();
         }
+        // The members are down from the end of the effect on, which precedes that of its step.
+        let is_performed = |id| self.done.contains(&id) || self.phase == Phase::GatesAfter { step: id };
         let mut stopped = Vec::new();
-        for step in self.plan.steps().filter(|step| self.done.contains(&step.id)) {
+        for step in self.plan.steps().filter(|step| is_performed(step.id)) {
             match (&step.action, step.membership_change()) {
                 (Action::StopAll { members, .. }, _) => stopped.extend(members),
                 // The survivor's own steps stop it again, and it has no quorum alone.

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use rustix::time::{ClockId, clock_gettime};
-
+use crate::clock::since_boot;
 use crate::units::Timestamp;
 
 /// NTP adjusts both clocks alike, unless it steps the wall clock.
@@ -28,8 +27,4 @@ impl SteadyClock {
         let latest = self.booted_at + since_boot() + MAX_STEP;
         (earliest..=latest).contains(&now).then_some(now)
     }
-}
-
-fn since_boot() -> Duration {
-    clock_gettime(ClockId::Boottime).try_into().unwrap_or_default()
 }
