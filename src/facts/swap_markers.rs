@@ -1,8 +1,9 @@
 //! Reads the marker files of a data swap from all hosts.
 
 use crate::erased::json;
-use crate::facts::data_swap::{REPLACEMENT_FORMAT, Replacement, ReplacementKind};
+use crate::facts::data_swap::{REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase};
 use crate::facts::inventory::{Inventory, MemberView};
+use crate::units::MemberName;
 
 /// The combined state of the marker files on all hosts.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -79,4 +80,15 @@ pub(crate) fn describe_progress(inventory: &Inventory, note: &Replacement) -> St
         note.id.as_deref().unwrap_or("?"),
         marked.join(", ")
     )
+}
+
+/// Returns whether a quorum has run on the data that an unfinished restore is about to replace. The backup that the restore
+/// has taken lacks what clients have written to it.
+pub(crate) fn has_served_previous_data(inventory: &Inventory, note: &Replacement) -> bool {
+    let has_run_on_it = |name: &MemberName| {
+        let data = inventory.member(name).and_then(|view| Some(&view.host.known()?.member.as_ref()?.data_dir));
+        data.is_some_and(|data| data.ran_since && !data.set_aside.iter().any(|run| Some(run) == note.id.as_ref()))
+    };
+    let served = note.members.iter().filter(|(name, planned)| !planned.was_empty && has_run_on_it(name)).count();
+    note.phase == ReplacementPhase::Replacing && served > note.members.len() / 2
 }

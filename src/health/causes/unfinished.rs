@@ -17,25 +17,36 @@ pub(super) fn data_swap(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Opti
         Notes::Wrong(_) => return Some(Vec::new()),
         Notes::One(note) => note,
     };
+    let mut cause = Cause::new(CauseKind::UnfinishedRun, Vec::new())
+        .evidence([swap_markers::describe_progress(input.inventory, &note)])
+        .affecting_others(true);
+    let is_in_use =
+        note.kind == ReplacementKind::Restore && swap_markers::has_served_previous_data(input.inventory, &note);
+    if is_in_use && note.over.is_none() && note.members.values().all(|member| !member.was_empty) {
+        let undo = Cure::of([CureStep::command(quorate!("rollback", "-undo-restore"))]);
+        cause = cause.cure(undo.when("to keep what clients have written since the members were started again"));
+    }
     let cure = match note.kind {
         ReplacementKind::Rollback => Cure::of([CureStep::command(quorate!("rollback"))]).risk(NO_START_BY_HAND),
         ReplacementKind::Readd => Cure::of([CureStep::apply([])]).risk(NO_START_BY_HAND),
-        ReplacementKind::Restore => finish_restore(input, survey, &note),
+        ReplacementKind::Restore => finish_restore(input, survey, &note, is_in_use),
     };
-    let cause = Cause::new(CauseKind::UnfinishedRun, Vec::new())
-        .evidence([swap_markers::describe_progress(input.inventory, &note)])
-        .cure(cure);
-    Some(vec![cause.affecting_others(true)])
+    Some(vec![cause.cure(cure)])
 }
 
 /// A restore continues only with the version that it began with, and only while each member has the data that it got.
-fn finish_restore(input: &DiagnosisInput<'_>, survey: &Survey<'_>, note: &Replacement) -> Cure {
+fn finish_restore(input: &DiagnosisInput<'_>, survey: &Survey<'_>, note: &Replacement, is_in_use: bool) -> Cure {
     if survey.members.iter().filter_map(SurveyedMember::facts).any(|facts| note.is_undone_in(&facts.data_dir)) {
         return Cure::of([CureStep::command(quorate!("rollback", "-undo-restore"))]).risk(NO_START_BY_HAND);
     }
     let mut steps = Vec::new();
     if input.cluster.version != note.to {
         steps.push(set_version(&note.to));
+    }
+    if is_in_use {
+        steps.push(CureStep::command(start_over(note.backup())));
+        let risk = "That discards what clients have written since the members were started again.";
+        return Cure::of(steps).when("to restore anyway").risk(risk);
     }
     let mut facts = survey.members.iter().filter_map(SurveyedMember::facts);
     if note.phase == ReplacementPhase::Replacing || facts.all(|facts| facts.data_dir.has_member) {

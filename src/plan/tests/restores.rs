@@ -365,6 +365,17 @@ fn restored_data_that_is_in_place_is_not_replaced_again() {
 }
 
 #[test]
+fn writes_to_the_previous_data_are_not_discarded_unasked() {
+    let mut case = restore(healthy("3.2.32"), backup("3.2.32")).interrupted(ReplacementPhase::Replacing);
+    for member in ["m2", "m3"] {
+        case.situation = case.situation.facts(member, |facts| facts.data_dir.ran_since = true);
+    }
+    assert!(case.refused("served-meanwhile").contains("-undo-restore"));
+    case.begin = Begin::Anew;
+    assert!(action_types(&case.plan().unwrap()).contains(&"backup".to_owned()));
+}
+
+#[test]
 fn interrupted_start_replaces_nothing_again() {
     let case = restore(healthy("3.2.32"), backup("3.2.32")).interrupted(ReplacementPhase::Starting);
     assert_eq!(

@@ -198,7 +198,7 @@ impl Narrator {
                 vec![said(Tone::Warn, text)]
             }
             Entry::LockLost { reason } => {
-                let text = format!("{reason}, so this run stops as soon as that is safe");
+                let text = format!("{reason}, so this run ends early");
                 vec![said(Tone::Bad, text)]
             }
             Entry::Availability { step: Some(step), answers } => self.availability(*step, answers),

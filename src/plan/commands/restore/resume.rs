@@ -6,6 +6,7 @@ use crate::erased::CollectMap as _;
 use crate::facts::data_swap::start_over;
 use crate::facts::inventory::ListedMember;
 use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::swap_markers::has_served_previous_data;
 use crate::knowledge::RestoreMeans;
 use crate::plan::base::findings::Findings;
 use crate::plan::changes::going_back;
@@ -15,9 +16,11 @@ use crate::plan::model::{
     RestoreMember, RestoreSource,
 };
 use crate::plan::preconditions::checks::safe_start;
-use crate::plan::preconditions::data_swap::{Notes, has_run_since, notes, noun, refuse_wrong, why_touched};
+use crate::plan::preconditions::data_swap::{
+    Notes, has_run_since, notes, noun, refuse_wrong, why_not_undoable, why_touched,
+};
 use crate::plan::rules::PlanRule;
-use crate::units::{FixStep, MemberName, Problem, fix};
+use crate::units::{FixStep, MemberName, Problem, fix, quorate};
 
 /// Returns the interrupted restore to finish, if any.
 pub(super) fn find(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<Replacement> {
@@ -36,6 +39,9 @@ pub(super) fn find(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<R
     if note.kind == ReplacementKind::Restore && note.source == from.backup.id && note.to == *to {
         if let Some(asked) = from.choices.bump_revision.filter(|asked| note.bump_revision.unwrap_or(0) != *asked) {
             refuse_other_bump(&note, asked, findings);
+        }
+        if has_served_previous_data(from.input.inventory, &note) {
+            refuse_loss_of_later_writes(&note, findings);
         }
         return Some(note);
     }
@@ -57,6 +63,27 @@ pub(super) fn find(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<R
         )),
     );
     None
+}
+
+fn refuse_loss_of_later_writes(note: &Replacement, findings: &mut Findings) {
+    let mut fix =
+        fix!("to restore anyway, run ", start_over(note.backup()), ", which backs up a cluster that has a quorum");
+    if why_not_undoable(note).is_none() {
+        fix = fix!(
+            "to keep those writes, give up the restore with ",
+            quorate!("rollback", "-undo-restore"),
+            ". Or, ",
+            fix
+        );
+    }
+    findings.rule(PlanRule::ServedMeanwhile).refuse(
+        Problem::observed(format!(
+            "members were started on their previous data after run {} was interrupted, and may have accepted writes since",
+            note.id.as_deref().unwrap_or("?")
+        ))
+        .expected("acknowledged writes are discarded only at your explicit request")
+        .fix(fix),
+    );
 }
 
 /// Refuses a different bump, because some members may already have data with the original one.

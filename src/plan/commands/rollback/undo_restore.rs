@@ -4,6 +4,7 @@
 
 use crate::facts::profile::WAL_DIR;
 use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::swap_markers::has_served_previous_data;
 use crate::plan::base::estimate;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
@@ -44,7 +45,7 @@ pub(crate) fn plan(input: &Input<'_>, watchers: &Watchers) -> Result<Rollback, V
     safe_start::check_disks_mounted(&survey, &note, &mut findings);
     survey.members.iter().for_each(|member| safe_start::check_force_new_cluster(member, &mut findings));
     findings.stop_if_refused()?;
-    if may_have_served(&survey) {
+    if may_have_served(&survey) && !has_served_previous_data(input.inventory, &note) {
         let text = "what clients have written to the restored data is lost. That data is moved aside, and not deleted";
         findings.rule(PlanRule::WritesLost).warn(text);
     }

@@ -52,3 +52,33 @@ sleep 12
 kill -CONT "$RUN"
 run_ended 0
 assert_eq "$(value_of since)" yes "the restored key"
+
+# start_by_hand_during_a_restore VALUE: a quorum serves its previous data again, and a client writes to it.
+start_by_hand_during_a_restore() {
+  local member
+  in_background restore -auto-approve "$backup"
+  journal_reaches "$RUN" 1 "$(entry_of intent replace-data)"
+  kill -KILL "$RUN"
+  run_ended 137
+  wait_for 30 "the host scripts have exited" scripts_exited
+  for member in m1 m2 m3; do start_manually "$member"; done
+  wait_for 30 "the cluster takes a write" etcdctl_at "$(endpoint m3)" put since "$1"
+  run_expect 1 quorate restore -auto-approve "$backup"
+  assert_contains "$ERR" served-meanwhile
+  run_expect 2 quorate status
+  assert_contains "$OUT" "rollback -undo-restore"
+}
+run_expect 0 quorate backup
+backup=$(basename "$(dirname "$(journal)")")
+
+log "writes to the previous data survive if the restore is given up"
+start_by_hand_during_a_restore kept
+run_expect 0 quorate rollback -undo-restore -auto-approve
+assert_eq "$(value_of since)" kept "the write"
+
+log "they are backed up if it starts over"
+start_by_hand_during_a_restore saved
+run_expect 0 quorate restore -from-scratch -auto-approve "$backup"
+assert_eq "$(value_of since)" yes "the restored key"
+run_expect 0 quorate restore -auto-approve "$(basename "$(dirname "$(journal)")")"
+assert_eq "$(value_of since)" saved "the write"
