@@ -5,7 +5,8 @@ use std::path::Path;
 
 use super::error::BackupError;
 use super::formats::archive::{self, Contents};
-use super::formats::manifest::{self, Manifest, list};
+use super::formats::listing::list;
+use super::formats::manifest::{self, Manifest};
 use super::formats::surplus::decide_pruning;
 use super::taking::v2_compare::{Compared, compare};
 use crate::etcd::V2Tree;

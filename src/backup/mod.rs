@@ -34,9 +34,10 @@ mod tests;
 pub use error::BackupError;
 pub use formats::directory::remove_orphan;
 pub(crate) use formats::identities::Identities;
+pub use formats::listing::find;
 #[cfg(test)]
-pub use formats::manifest::list;
-pub use formats::manifest::{Listing, Manifest, StoredBackup, find, has_manifest};
+pub use formats::listing::list;
+pub use formats::manifest::{Listing, Manifest, StoredBackup, has_manifest};
 pub(crate) use formats::opened::{BackupFile, Opened, PlainCopy};
 #[cfg(any(test, feature = "sim"))]
 pub use formats::pack::Packed;

@@ -13,7 +13,8 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 
 use super::error::BackupError;
-use super::formats::manifest::{self, StoredBackup, list};
+use super::formats::listing::list;
+use super::formats::manifest::{self, StoredBackup};
 use super::restoring::open::open_path;
 use super::taking::request::{Request, Source, Tools, TrialListens, V2Part, V3Compare, V3Part};
 use super::taking::take::take_hidden;

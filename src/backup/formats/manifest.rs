@@ -1,4 +1,4 @@
-//! A backup's manifest, and listing and verifying the backups in a directory.
+//! A backup's manifest, and verifying the files that it describes.
 
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -6,10 +6,9 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::damage::{self, Stamp};
-use super::directory::{self, BRANCH_FOLDER, LOG_FOLDER};
+use super::damage::Stamp;
+use super::directory;
 use super::limits::{self, MAX_DATA_SIZE, MAX_RECORD_SIZE, MAX_SETUP_SIZE};
-use super::order;
 use super::setup_files::SetupFiles;
 use crate::backup::error::BackupError;
 use crate::etcd::{KeyDigest, snapshot};
@@ -404,10 +403,6 @@ pub struct Broken {
 }
 
 impl Listing {
-    pub(in crate::backup) fn sort(&mut self) {
-        order::sort(&mut self.complete);
-    }
-
     /// Returns the complete backup with this ID, if any, or the error if that backup is broken.
     pub fn find(self, id: &str) -> Result<Option<StoredBackup>, BackupError> {
         if let Some(broken) = self.broken.into_iter().find(|broken| broken.id == id) {
@@ -417,51 +412,9 @@ impl Listing {
     }
 }
 
-/// Reads all manifests. A missing directory has no backups.
-pub fn list(dir: &Path) -> Result<Listing, BackupError> {
-    let entries = match limits::entries(dir) {
-        Ok(entries) => entries,
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Listing::default()),
-        Err(error) => return Err(BackupError::file(dir, &error)),
-    };
-    let mut listing = Listing::default();
-    for entry in entries {
-        let path = entry.path();
-        let hidden = entry.file_name().to_string_lossy().starts_with('.');
-        let is_reserved = entry.file_name() == LOG_FOLDER || entry.file_name() == BRANCH_FOLDER;
-        if hidden || is_reserved || !entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-            continue;
-        }
-        let id = entry.file_name().to_string_lossy().into_owned();
-        match read_backup(path, &id) {
-            Ok(backup) => listing.complete.push(backup),
-            Err(error) => listing.broken.push(Broken { id, error }),
-        }
-    }
-    listing.sort();
-    Ok(listing)
-}
-
-/// Reads the backup in a directory with this name.
-fn read_backup(path: PathBuf, id: &str) -> Result<StoredBackup, BackupError> {
-    let manifest = Manifest::read(&path)?;
-    let backup = StoredBackup { path, manifest };
-    let marker = backup.path.join(damage::MARKER).metadata().ok().as_ref().map(Stamp::of_file);
-    backup.check_is(id, marker, |name| {
-        let path = backup.path.join(name);
-        Ok(Stamp::of_file(&path.metadata().map_err(|error| BackupError::damaged(&path, &error))?))
-    })?;
-    Ok(backup)
-}
-
 /// Whether a directory could be a backup. The manifest is not read.
 pub fn has_manifest(dir: &Path) -> bool {
     dir.join(FILE).is_file()
-}
-
-/// Returns the complete backup with this ID, if any. A run that resumes after a controller crash uses this.
-pub fn find(dir: &Path, id: &str) -> Result<Option<StoredBackup>, BackupError> {
-    Ok(list(dir)?.complete.into_iter().find(|backup| backup.manifest.id == id))
 }
 
 /// Returns the digest of the whole snapshot file, if there is one.
@@ -533,6 +486,7 @@ impl BackupError {
 pub(in crate::backup) mod tests {
     use std::collections::BTreeMap;
 
+    use super::super::listing::{find, list};
     use super::super::surplus::decide_pruning;
     use super::*;
     use crate::units::Hinted;

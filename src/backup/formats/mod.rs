@@ -6,6 +6,7 @@ pub(super) mod damage;
 pub(super) mod directory;
 pub(super) mod identities;
 pub(super) mod limits;
+pub(super) mod listing;
 pub(super) mod manifest;
 pub(super) mod opened;
 mod order;

@@ -31,7 +31,7 @@ pub(crate) async fn open_path(
 
 #[cfg(test)]
 mod tests {
-    use crate::backup::formats::manifest::list;
+    use crate::backup::formats::listing::list;
     use crate::backup::repository::choose;
 
     #[test]

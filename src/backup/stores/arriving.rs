@@ -140,7 +140,7 @@ impl Follower {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::backup::formats::manifest::list;
+    use crate::backup::formats::listing::list;
 
     fn checksum_of(content: &[u8]) -> Checksum {
         let mut checksummer = Checksummer::new();

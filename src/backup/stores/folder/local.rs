@@ -12,7 +12,8 @@ use crate::atomic_file::{self, WriteMode};
 use crate::backup::error::BackupError;
 use crate::backup::formats::damage::Stamp;
 use crate::backup::formats::directory::{self, PRIVATE_FILE, PartDir};
-use crate::backup::formats::manifest::{self, Listing, Manifest, StoredBackup};
+use crate::backup::formats::listing;
+use crate::backup::formats::manifest::{Listing, Manifest, StoredBackup};
 use crate::backup::formats::{limits, unfinished};
 use crate::erased::CollectMap as _;
 use crate::units::Bytes;
@@ -90,7 +91,7 @@ impl Folder for LocalFolder {
     }
 
     fn backups(&self) -> Result<Listing, BackupError> {
-        manifest::list(&self.0)
+        listing::list(&self.0)
     }
 
     fn manifest(&self, id: &str) -> Option<Manifest> {
