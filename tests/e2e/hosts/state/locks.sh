@@ -59,7 +59,7 @@ suspended() {
 overtaken() {
   local processes
   run_expect 0 quorate backup -var release=3.2.32
-  in_background restore -auto-approve -var release=3.2.32 latest
+  in_background restore -auto-approve -accept=revisions-go-back -var release=3.2.32 latest
   journal_reaches "$RUN" 1 "$(entry_of intent stop-all)"
   CONTROLLER=$(jq -r 'select(.entry == "run-started") | .pid' "$(journal)")
   kill -STOP "$CONTROLLER"

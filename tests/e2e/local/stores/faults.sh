@@ -97,8 +97,8 @@ clocks_differ() {
     later "$skew"
     from skewed run_expect 1 quorate backup prune
     assert_contains "$ERR" "the state is locked"
-    from skewed run_expect 1 quorate unlock -json
-    assert_eq "$(json "$WORK/OUT" .state)" held "the lock, to a clock that is $skew s ahead"
+    from skewed run_expect 0 quorate runs show -json "$ID"
+    assert_eq "$(json "$WORK/OUT" .run.state)" under-way "the run, to a clock that is $skew s ahead"
   done
   QUORATE=$real
   kill -INT "$RUN"
