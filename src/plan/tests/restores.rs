@@ -372,7 +372,7 @@ fn writes_to_the_previous_data_are_not_discarded_unasked() {
     }
     assert!(case.refused("served-meanwhile").contains("-undo-restore"));
     case.begin = Begin::Anew;
-    assert!(action_types(&case.plan().unwrap()).contains(&"backup".to_owned()));
+    assert_eq!(case.plan().unwrap().replacement().unwrap().id, None);
 }
 
 #[test]
