@@ -227,20 +227,19 @@ pub fn renewal_reason(
     certificate: &Certificate,
     missing: &[String],
 ) -> Option<String> {
-    let ca = &observed.authority(side).certificate;
+    let authority = observed.authority(side);
     let expiry = certificate.not_after;
     if expiry < observed.now {
         Some(format!("expired on {}", expiry.date()))
     } else if observed.now < certificate.not_before {
         Some(format!("is not valid before {}", certificate.not_before))
-    } else if !certificate.is_signed_by(ca) {
+    } else if !certificate.is_signed_by(&authority.certificate) {
         Some("is from another CA".to_owned())
     } else if !missing.is_empty() {
         Some(format!("lacks {}", missing.join(", ")))
     } else {
-        // A renewal cannot extend a certificate beyond its CA.
-        let margin = observed.authority(side).renewal_margin(certificate, observed.policy.renew_before.duration());
-        let is_due = expiry <= observed.now + margin && expiry < ca.not_after;
+        let margin = authority.renewal_margin(certificate, observed.policy.renew_before.duration());
+        let is_due = expiry <= observed.now + margin && authority.can_extend(certificate);
         is_due.then(|| format!("expires on {}", expiry.date()))
     }
 }

@@ -19,6 +19,10 @@ use crate::units::{Sha256, Timestamp};
 /// Certificates are valid from this long ago, for clients whose clocks are behind.
 const BACKDATE: Duration = Duration::from_secs(3600);
 
+/// A signing command is asked for certificates that end this long before their CA. The CA counts from its own clock, and
+/// from the moment at which the request arrives.
+const SIGNER_MARGIN: Duration = Duration::from_mins(10);
+
 /// Positions in a TBSCertificate (RFC 5280, section 4.1).
 const ISSUER: usize = 3;
 const SUBJECT: usize = 5;
@@ -142,6 +146,20 @@ impl Authority {
             Signer::Key(key) => Ok(key),
             Signer::Command(_) => Err(PkiError::NoKey),
         }
+    }
+
+    /// Returns the lifetime to ask of the signing command. Vault rejects a request that would outlive the CA.
+    pub fn requested_validity(&self, now: Timestamp) -> Duration {
+        let remaining = (self.certificate.not_after - SIGNER_MARGIN).since(now);
+        // Vault takes zero for its default.
+        self.validity.min(remaining.max(Duration::from_secs(1)))
+    }
+
+    /// Returns whether a renewal could last longer than this certificate. None outlives its CA.
+    pub fn can_extend(&self, certificate: &Certificate) -> bool {
+        // The clocks may differ in either direction.
+        let slack = if self.sign_command().is_some() { SIGNER_MARGIN * 2 } else { Duration::ZERO };
+        certificate.not_after + slack < self.certificate.not_after
     }
 
     /// Returns how long before its expiry a certificate is renewed. A CA that keeps its key may grant less than `validity`, and

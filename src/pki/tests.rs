@@ -30,6 +30,23 @@ fn renewal_keeps_the_key_subject_and_names() {
 }
 
 #[test]
+fn a_signing_command_is_asked_for_no_more_than_its_ca_has_left() {
+    let ca = new_ca("company", 100 * DAY, NOW).unwrap();
+    let company = Authority::with_command(&ca.certificate, vec!["sign".to_owned()], &[], 10 * DAY, NOW).unwrap();
+    let granted_at = |now| {
+        let signer = Authority::new((&ca.certificate, &ca.key), &[], company.requested_validity(now), now).unwrap();
+        Certificate::all_in(&signer.issue(("m1", None), Usage::Member, &[], now).unwrap().certificate).remove(0)
+    };
+    let early = granted_at(NOW);
+    assert_eq!(early.not_after, NOW + 10 * DAY);
+    assert!(company.can_extend(&early));
+
+    let last = granted_at(NOW + 95 * DAY);
+    assert!(last.not_after < company.certificate.not_after);
+    assert!(!company.can_extend(&last), "it would be renewed again and again");
+}
+
+#[test]
 fn an_unusable_ca_is_refused() {
     let ca = new_ca("a", DAY, NOW).unwrap();
     let other = new_ca("b", DAY, NOW).unwrap();

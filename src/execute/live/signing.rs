@@ -22,7 +22,8 @@ pub(crate) async fn sign(authority: &Authority, request: &SigningRequest) -> Res
     let mut command = tokio::process::Command::new(program);
     command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
     command.env("QUORATE_COMMON_NAME", &request.common_name);
-    command.env("QUORATE_VALIDITY", format!("{}s", authority.validity.as_secs()));
+    let validity = authority.requested_validity(authority.clock.now());
+    command.env("QUORATE_VALIDITY", format!("{}s", validity.as_secs()));
     let input = request.to_pem()?;
     let run = async {
         let mut child = command.spawn()?;

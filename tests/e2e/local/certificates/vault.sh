@@ -19,7 +19,8 @@ vault server -dev -dev-no-store-token -dev-root-token-id="$VAULT_TOKEN" -dev-lis
 on_exit stop_child $!
 wait_for 60 "Vault is ready" grep -q 'Root Token' "$WORK/vault.log"
 vault secrets enable -path=etcd -max-lease-ttl=87600h pki >/dev/null
-vault write etcd/root/generate/internal common_name=company ttl=87600h not_before_duration=2000h key_type=ec >/dev/null
+# Vault rejects a request that would outlive the CA, and this one has 200 days left.
+vault write etcd/root/generate/internal common_name=company ttl=4800h not_before_duration=2000h key_type=ec >/dev/null
 
 documented() { page_blocks how-to/company-ca "$1"; }
 (cd "$SPEC" && documented sh | bash -e >/dev/null)
@@ -35,6 +36,7 @@ assert_eq "$(signatures)" 0
 log "the documented role signs for the clients that it lists"
 run_expect 0 quorate cert client app
 page_shows how-to/company-ca "quorate cert client app"
+openssl x509 -in "$SPEC/app.pem" -noout -checkend $((199 * 86400)) || fail "the certificate ends long before its CA"
 run_expect 0 quorate cert client patroni -no-common-name
 page_shows how-to/company-ca "quorate cert client patroni -no-common-name"
 run_expect 1 quorate cert client billing
@@ -55,19 +57,20 @@ assert_contains "$(served_all -text)" rsaEncryption
 
 rest_only_in_full_suite
 
-log "a renewal keeps the keys, and a short lifetime causes no other"
+log "a renewal keeps the keys, and lasts until the CA ends"
 keys=$(served_all -pubkey) serials=$(served_all -serial)
-role not_before_duration=30s max_ttl=72h client_flag=false
+role not_before_duration=30s max_ttl=8760h client_flag=false
 run_expect 1 quorate apply -auto-approve
 assert_contains "$ERR" "lacks the usage clientAuth"
 assert_eq "$(served_all -serial)" "$serials" "the certificates"
 role client_flag=true
 converge
-served_all -checkend $((70 * 3600)) >"$WORK/expiry" || true
+served_all -checkend $((199 * 86400)) >"$WORK/expiry" || true
 assert_eq "$(grep -c 'will not expire' "$WORK/expiry")" 6 "renewed certificates"
 assert_eq "$(served_all -pubkey)" "$keys" "the keys"
 
-log "a new member, and both clients"
+log "a new member, whose short lifetime causes no renewal, and both clients"
+role max_ttl=72h
 mapfile -t ports < <("$TESTS/tools/free-ports" 2)
 {
   documented hcl
