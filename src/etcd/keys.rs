@@ -83,6 +83,16 @@ impl Client {
         Ok(keys)
     }
 
+    /// Returns whether this member has compacted its history up to `revision`, or further. That revision can then still be
+    /// read and watched, but some of its changes may be gone.
+    pub(crate) async fn has_compacted(&self, revision: Revision) -> Result<bool, EtcdError> {
+        let previous = Revision(revision.0.saturating_sub(1));
+        match self.keys_in(vec![0]..vec![0, 0], previous, |_| false).await {
+            Err(EtcdError::Compacted { .. }) => Ok(true),
+            read => read.map(|_| false),
+        }
+    }
+
     /// Returns the first keys that begin with `dir` and a slash.
     pub(crate) async fn keys_below(&self, dir: &str, limit: i64) -> Result<Vec<pb::KeyValue>, EtcdError> {
         let key = format!("{dir}/").into_bytes();

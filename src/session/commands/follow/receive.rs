@@ -105,13 +105,15 @@ impl<'a, H: Host> Receiver<'a, H> {
     async fn record(&mut self, mut transactions: Vec<Transaction>) -> Result<(), Lost> {
         let recorder = self.recorder;
         let is_at_start = self.last == self.start.revision;
-        // It is missing only if etcd has compacted exactly that revision.
+        // If etcd has compacted exactly that revision, it cannot be compared: it is missing, or has lost some changes. Before
+        // 3.4.34 and 3.5.16, those are all its deletions.
         if let Some(first) = transactions.first().filter(|first| is_at_start && first.revision == self.last.0) {
             let tail = tail_digest(first);
-            if self.start.tail.is_some_and(|recorded| recorded != tail) {
+            if self.start.tail.is_none_or(|recorded| recorded == tail) {
+                recorder.with_queue(|queue| queue.set_tail(tail));
+            } else if !self.client.has_compacted(self.last).await? {
                 return Err(Lost::Timeline(Break::Rewound));
             }
-            recorder.with_queue(|queue| queue.set_tail(tail));
         }
         self.is_compared.set(true);
         transactions.retain(|transaction| transaction.revision > self.last.0);
