@@ -15,6 +15,25 @@ client_change "login-for-members-and-leases" {
   sources = ["changelog 3.4", "changelog 3.5", "changelog 3.6", "issue patroni #3573"]
 }
 
+client_change "permissions-for-leases" {
+  in      = "3.4.42..3.4, 3.5.28..3.5, 3.6.9+"
+  when    = "auth"
+  likely  = true
+  what    = "Renewing a lease needs write permission on all of its keys, and listing leases needs read permission on the keys of all leases."
+  why     = "A lease whose renewal is denied expires, and etcd deletes its keys. etcd does not record which user renews a lease."
+  fix     = "If a client renews a lease that another user has attached keys to, first grant it write permission on those keys."
+  sources = ["code v3.5.37:server/etcdserver/v3_server.go", "observed 3.5.16, 3.5.37"]
+}
+
+client_change "root-for-member-list" {
+  in      = "3.4.42, 3.5.28, 3.6.9"
+  when    = "auth"
+  likely  = true
+  what    = "Listing members and alarms needs the root role, which locks out a client that discovers the members, such as Patroni."
+  fix     = "Declare a later patch, in which a login is enough."
+  sources = ["issue #21538", "issue #21663"]
+}
+
 client_change "no-empty-permission-ranges" {
   in      = "3.4.25..3.4, 3.5.8+"
   when    = "auth"

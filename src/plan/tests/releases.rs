@@ -87,6 +87,13 @@ fn a_patch_that_can_lock_out_clients_is_announced_where_it_applies() {
     assert!(!warned(with_auth("3.5.16", Some(false))).contains(&login));
     assert!(!warned(with_auth("3.5.30", Some(true))).contains(&login));
 
+    let is_asked = |goal, text: &str| {
+        let plan = planned(with_auth("3.5.16", Some(true)).to(goal));
+        plan.open_decisions().any(|note| note.observed.contains(text))
+    };
+    assert!(is_asked("3.5.33", "write permission") && !is_asked("3.5.27", "write permission"));
+    assert!(is_asked("3.5.28", "alarms needs the root role") && !is_asked("3.5.29", "alarms needs the root role"));
+
     let with_tls = || with_auth("3.5.16", Some(false)).option("m3", "listen-client-urls", "https://10.0.0.13:2379");
     let triple_des = "no-3des".to_owned();
     assert!(warned(with_tls()).contains(&triple_des));

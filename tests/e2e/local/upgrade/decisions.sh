@@ -43,13 +43,26 @@ as_root() { m1_etcdctl --user=root:secret "$@"; }
 printf 'client {\n user = "root"\n password = "secret"\n}\n' | declare_blocks
 announce_patroni() { as_root put /service/db/members/pg1 '{"api_url":"http://pg1/patroni","version":"'"$1"'"}'; }
 announce_patroni 4.0.7
+for words in 'user add reader:secret' 'role add reader' 'role grant-permission reader read /lock' 'user grant-role reader reader'; do
+  read -ra words <<<"$words"
+  as_root "${words[@]}"
+done
+lease=$(as_root lease grant 900 | cut -d' ' -f2)
+as_root put /lock held "--lease=$lease"
+reader_renews() { m1_etcdctl --user=reader:secret lease keep-alive --once "$lease"; }
+reader_renews
 undecided clients-locked-out quorate apply -auto-approve -var "release=$new"
+assert_contains "$ERR" "Renewing a lease needs write permission"
 undecided known-client-locked-out quorate apply -auto-approve -var "release=$new" -accept=clients-locked-out
 assert_contains "$ERR" /service/db/members/pg1
 announce_patroni 4.1.1
 set_variable release "\"$new\""
 run_expect 0 quorate apply -auto-approve -accept=clients-locked-out
 at_version "$new"
+run_expect 2 reader_renews
+assert_contains "$ERR" "permission denied"
+as_root role grant-permission reader readwrite /lock
+reader_renews
 as_root auth disable
 
 log "no other member is stopped while one is reserved"
