@@ -1,6 +1,7 @@
-//! Confines a program with Landlock. Quorate starts itself again as a helper, which restricts itself and then becomes the
+//! Confines a program with Landlock and seccomp. Quorate starts itself again as a helper, which restricts itself and then becomes the
 //! program. A restricted thread of the controller would not do, because the program could trace it.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::{self, Write as _};
 use std::os::unix::process::CommandExt as _;
@@ -8,10 +9,14 @@ use std::path::Path;
 use std::process::{Command, ExitCode};
 
 use landlock::{
-    ABI, Access as _, AccessFs, AccessNet, Ruleset, RulesetAttr as _, RulesetCreatedAttr as _, RulesetError,
-    RulesetStatus, Scope, path_beneath_rules,
+    ABI, Access as _, AccessFs, CompatLevel, Compatible as _, Ruleset, RulesetAttr as _, RulesetCreatedAttr as _,
+    RulesetError, RulesetStatus, Scope, path_beneath_rules,
 };
 use rustix::thread::{CapabilitySet, CapabilitySets, capabilities, set_capabilities};
+use seccompiler::{
+    BackendError, BpfProgram, SeccompAction, SeccompCmpArgLen, SeccompCmpOp, SeccompCondition, SeccompFilter,
+    SeccompRule,
+};
 
 use super::{Access, Sandbox};
 use crate::erased::json;
@@ -19,8 +24,13 @@ use crate::erased::json;
 /// The first argument of the helper. The [`Access`] as JSON, the program and its arguments follow.
 const HELPER_ARGUMENT: &str = "--confine-with-landlock";
 
-/// The first version that also restricts UDP. An older kernel enforces what it knows.
-const WANTED: ABI = ABI::V10;
+/// Before this version (Linux 6.2), a program could empty any of the user's files. That is no sandbox.
+const REQUIRED: ABI = ABI::V3;
+/// The first version that also restricts Unix sockets. An older kernel enforces what it knows.
+const WANTED: ABI = ABI::V9;
+
+/// On x86-64, a system call has a second number with this bit set.
+const X32_CALL: i64 = 0x4000_0000;
 
 /// What a program needs to start, and to resolve `localhost`.
 const SYSTEM_PATHS: [&str; 12] = [
@@ -38,15 +48,12 @@ const SYSTEM_PATHS: [&str; 12] = [
     "/dev/urandom",
 ];
 
-/// Returns the sandbox, if the kernel has Landlock.
+/// Returns the sandbox, if the kernel has what it requires.
 pub(super) fn offered() -> Option<Sandbox> {
     let helper = std::env::current_exe().ok()?;
     // A restriction ends with its thread.
     let status = std::thread::spawn(|| restrict(&Access::default()).ok()).join().ok()??;
-    match status {
-        RulesetStatus::NotEnforced => None,
-        status => Some(Sandbox::Landlock { helper, is_complete: status == RulesetStatus::FullyEnforced }),
-    }
+    Some(Sandbox::Landlock { helper, is_complete: status == RulesetStatus::FullyEnforced })
 }
 
 pub(super) fn prefix(helper: &Path, access: &Access) -> Vec<OsString> {
@@ -74,9 +81,7 @@ pub(crate) fn confine_if_asked() -> Option<ExitCode> {
 
 fn confine(access: &str) -> io::Result<()> {
     let access: Access = json::from_str(access)?;
-    if restrict(&access).map_err(io::Error::other)? == RulesetStatus::NotEnforced {
-        return Err(io::ErrorKind::Unsupported.into());
-    }
+    restrict(&access)?;
     // Landlock has set no_new_privs, so root does not get its capabilities back. It keeps the one that it needs for allowed
     // paths that belong to another account.
     let kept = capabilities(None)?.permitted & CapabilitySet::DAC_OVERRIDE;
@@ -86,15 +91,40 @@ fn confine(access: &str) -> io::Result<()> {
     )?)
 }
 
-fn restrict(access: &Access) -> Result<RulesetStatus, RulesetError> {
+fn restrict(access: &Access) -> io::Result<RulesetStatus> {
+    let status = restrict_files(access).map_err(io::Error::other)?;
+    if !access.network {
+        let filter = network_filter().map_err(io::Error::other)?;
+        seccompiler::apply_filter(&filter).map_err(io::Error::other)?;
+    }
+    Ok(status)
+}
+
+/// Returns a filter that allows only Unix sockets. Landlock covers TCP and UDP only in recent kernels, and MPTCP and SCTP in none.
+fn network_filter() -> Result<BpfProgram, BackendError> {
+    let is_not_unix = SeccompCondition::new(0, SeccompCmpArgLen::Dword, SeccompCmpOp::Ne, libc::AF_UNIX as u64)?;
+    // io_uring can create a socket without that call.
+    let denied =
+        [(libc::SYS_socket, vec![SeccompRule::new(vec![is_not_unix])?]), (libc::SYS_io_uring_setup, Vec::new())];
+    let mut rules = BTreeMap::new();
+    for (call, cases) in denied {
+        rules.insert(call | X32_CALL, cases.clone());
+        rules.insert(call, cases);
+    }
+    let denial = SeccompAction::Errno(libc::EACCES as u32);
+    SeccompFilter::new(rules, SeccompAction::Allow, denial, std::env::consts::ARCH.try_into()?)?.try_into()
+}
+
+fn restrict_files(access: &Access) -> Result<RulesetStatus, RulesetError> {
     let read = AccessFs::from_read(WANTED);
     // The controller uses these directories afterwards, and a link would lead it elsewhere.
     let write = AccessFs::from_all(WANTED) & !(AccessFs::MakeSym | AccessFs::MakeChar | AccessFs::MakeBlock);
-    let mut ruleset = Ruleset::default().handle_access(AccessFs::from_all(WANTED))?.scope(Scope::from_all(WANTED))?;
-    if !access.network {
-        ruleset = ruleset.handle_access(AccessNet::from_all(WANTED))?;
-    }
-    let status = ruleset
+    let status = Ruleset::default()
+        .set_compatibility(CompatLevel::HardRequirement)
+        .handle_access(AccessFs::from_all(REQUIRED))?
+        .set_compatibility(CompatLevel::BestEffort)
+        .handle_access(AccessFs::from_all(WANTED))?
+        .scope(Scope::from_all(WANTED))?
         .create()?
         .add_rules(path_beneath_rules(SYSTEM_PATHS, read))?
         .add_rules(path_beneath_rules(["/dev/null"], AccessFs::ReadFile | AccessFs::WriteFile))?

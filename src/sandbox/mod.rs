@@ -1,11 +1,11 @@
 //! Runs a program that only a host has supplied without the controller's files and network. The caller clears its environment.
 //!
 //! Namespaces are the first choice, through util-linux: the program gets a root directory, processes and a network of its own.
-//! Where they are not allowed, as in most containers, Landlock denies it the controller's.
+//! Where they are not allowed, as in most containers, Landlock and seccomp deny it the controller's.
 
-#[cfg(target_os = "linux")]
+#[cfg(all(target_os = "linux", target_endian = "little"))]
 mod landlock;
-#[cfg(not(target_os = "linux"))]
+#[cfg(not(all(target_os = "linux", target_endian = "little")))]
 #[path = "without_landlock.rs"]
 mod landlock;
 
@@ -46,7 +46,7 @@ pub(crate) enum Sandbox {
     Landlock {
         /// This program, which restricts itself and then becomes the other one.
         helper: PathBuf,
-        /// The kernel's Landlock covers every kind of socket.
+        /// The kernel's Landlock also covers Unix sockets and signals.
         is_complete: bool,
     },
     Unavailable,

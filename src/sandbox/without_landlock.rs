@@ -1,4 +1,4 @@
-//! Stands in for `landlock.rs` on other systems than Linux.
+//! Stands in for `landlock.rs` on other systems than little-endian Linux.
 
 use std::ffi::OsString;
 use std::path::Path;

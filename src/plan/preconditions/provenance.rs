@@ -44,10 +44,12 @@ impl SandboxGap {
 
     fn describe(self) -> &'static str {
         match self {
-            Self::Unavailable => "with your files and network, because neither namespaces nor Landlock are available",
+            Self::Unavailable => {
+                "with your files and network, because neither namespaces nor the Landlock of Linux 6.2 are available"
+            }
             Self::OldLandlock => {
-                "with access to some of its sockets, because namespaces are not available and this kernel's Landlock \
-                 does not cover them all"
+                "with access to its Unix sockets, because namespaces are not available and this kernel's Landlock does \
+                 not cover them"
             }
             Self::NeedsLoopback => "with access to its network, because that version cannot listen on Unix sockets",
             Self::NoMounts => "with your files, because the clone cannot get a root directory of its own",

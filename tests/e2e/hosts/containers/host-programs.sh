@@ -84,6 +84,27 @@ else
   echo "note: this kernel has no complete Landlock"
 fi
 
+# on_landlock ABI ARGUMENT...: runs quorate without namespaces, on a kernel that reports this version of Landlock.
+on_landlock() {
+  "${IN_NET[@]}" strace -f -qq --seccomp-bpf -o /dev/null -e trace=landlock_create_ruleset \
+    -e "inject=landlock_create_ruleset:retval=$1:when=1" "$QUORATE" -chdir="$SPEC" "${@:2}"
+}
+if command -v strace >/dev/null && has_text "$(<"$WORK/probe")" "test restore"; then
+  sed -i 's/require_sandbox = true/tools = "keep"/' "$SPEC/cluster.hcl"
+  log "a Landlock that lets a program empty files is no sandbox"
+  run_expect 1 on_landlock 2 restart -auto-approve
+  assert_contains "$ERR" "(host-programs)"
+  run_expect 0 on_landlock 2 backup
+  assert_contains "$OUT$ERR" "only verified by its hash"
+
+  log "under one that does not cover TCP, the program still has no network"
+  run_expect 0 on_landlock 3 backup
+  assert_contains "$OUT$ERR" "Unix sockets"
+  assert_contains "$(quorate backup list -json | jq -c '.backups[-1]')" "test restore"
+  assert_no_file "$marker"
+  sed -i 's/tools = "keep"/require_sandbox = true/' "$SPEC/cluster.hcl"
+fi
+
 log "the programs of a declared archive are used instead"
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 add_to_cluster "release { url = \"file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz\" }"
