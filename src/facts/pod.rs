@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::inventory::OptionFact;
-use crate::units::Sha256;
 use crate::units::image::STOPPED_SUFFIX;
+use crate::units::{Problem, Sha256};
 
 /// The process ID of etcd in its container.
 pub(crate) const POD_PID: u32 = 1;
@@ -100,6 +100,8 @@ pub(crate) struct PodService {
     /// It exists, and no run has stopped it.
     pub is_enabled: bool,
     pub lacks_claims: bool,
+    /// Why Kubernetes would not admit the pod that its restart timer needs.
+    pub timer_obstacle: Option<Problem>,
     pub stop_hook: StopHook,
 }
 

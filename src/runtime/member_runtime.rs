@@ -69,6 +69,11 @@ pub(crate) trait MemberRuntime: Send + Sync {
     /// Arms the member's [restart timer](super::restart_timer). Call it just before a stop that a start is to follow.
     fn arm_timer<'a>(&'a self, request: &'a TimerRequest<'a>) -> HostCall<'a, ()>;
 
+    /// Whether something other than the run has ended the member's stop, while its restart timer is armed.
+    fn is_released(&self) -> HostCall<'_, bool> {
+        Box::pin(async move { Ok(false) })
+    }
+
     /// Keeps a reboot from starting the member, if its stop does not already do that.
     fn disable(&self) -> HostCall<'_, ()> {
         Box::pin(async move { Ok(()) })

@@ -9,7 +9,9 @@ kubectl() { on_host h1 "kubectl -n $NAMESPACE $(printf '%q ' "$@")"; }
 start_kubernetes() {
   local node
   start_lab "${NODES:-1}" --containers
-  lab_install kubernetes 3.5.37 "$("$TESTS/fixtures/helper-image")" "$@"
+  # OpenShift enables this plugin.
+  LAB_KUBEADM_EXTRA='apiServer: {extraArgs: [{name: enable-admission-plugins, value: "NodeRestriction,OwnerReferencesPermissionEnforcement"}]}' \
+    lab_install kubernetes 3.5.37 "$("$TESTS/fixtures/helper-image")" "$@"
   on_host h1 'cat >/root/coredns' <"$("$TESTS/fixtures/conda" coredns=1.8.4)/coredns"
   on_host h1 sh -e <<'HOST'
 cat >/root/Corefile <<CONFIG

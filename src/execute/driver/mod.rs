@@ -295,7 +295,7 @@ impl<'a> Driver<'a> {
                     if matches!(result, EffectResult::Failed { .. } | EffectResult::Refused { .. }) {
                         self.timer.is_in_doubt = true;
                         // The intent stays without an outcome, and the engine asks for the same effect again.
-                        if self.is_link_at_fault(step.id, stop).await || self.is_fenced_off() {
+                        if self.is_link_at_fault(step.id, stop).await || self.is_timer_at_fault().await {
                             continue;
                         }
                     }

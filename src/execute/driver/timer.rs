@@ -12,6 +12,9 @@ use crate::journal::{Effect, Ending, Entry, GateStage};
 use crate::plan::model::{Operation, Step};
 use crate::runtime::restart_timer::{TIMER_DELAY, TimerOrder};
 
+/// A tool that deletes every terminating pod would otherwise keep a run restarting its member for ever.
+const MAX_RELEASES: u32 = 3;
+
 /// What the driver knows about the timer of the current member.
 #[derive(Default)]
 pub(super) struct TimerWatch<'a> {
@@ -19,6 +22,10 @@ pub(super) struct TimerWatch<'a> {
     pub is_in_doubt: bool,
     /// The member runs again, so its step must begin with its gates again.
     pub must_repeat_step: bool,
+    /// The member was already released before the latest effect.
+    was_released: bool,
+    /// How often that has happened in this run.
+    releases: u32,
     /// The latest effect's phase, and when it began.
     latest: Option<(TurnPhase, Stopwatch<'a>)>,
 }
@@ -40,7 +47,11 @@ impl Driver<'_> {
     /// Checks the timer if it may have expired. Its fence would refuse a script, but not a hook on the controller.
     pub(super) async fn check_timer(&mut self, step: &Step, effect: &Effect, stop: &mut StopSignal) {
         let is_long_ago = |at: Stopwatch<'_>| at.age() > TIMER_DELAY / 2;
-        let may_have_expired = self.timer.is_in_doubt || self.timer.latest.is_some_and(|(_, at)| is_long_ago(at));
+        self.timer.was_released = self.performer.is_member_released().await;
+        self.timer.releases += u32::from(self.timer.was_released);
+        let may_have_expired = self.timer.is_in_doubt
+            || self.timer.was_released
+            || self.timer.latest.is_some_and(|(_, at)| is_long_ago(at));
         let is_stop_repeated = phase_before(effect) == TurnPhase::Stopping
             && self.timer.latest.is_some_and(|(phase, _)| phase == TurnPhase::Stopping);
         // Without a timer, nothing starts a member that has stopped after all, so the gates of its stop cannot pass again.
@@ -63,9 +74,12 @@ impl Driver<'_> {
         }
     }
 
-    /// Returns whether an effect has failed only because the timer had expired.
-    pub(super) fn is_fenced_off(&self) -> bool {
-        self.performer.timed_member().is_some_and(|member| member.host.is_fenced_off())
+    /// Returns whether an effect has failed only because the timer had expired, or the member was released meanwhile.
+    pub(super) async fn is_timer_at_fault(&self) -> bool {
+        if self.performer.timed_member().is_some_and(|member| member.host.is_fenced_off()) {
+            return true;
+        }
+        !self.timer.was_released && self.performer.is_member_released().await
     }
 
     /// Waits for the step's gates again, whose entry returns the engine to the start of the step.
@@ -77,9 +91,12 @@ impl Driver<'_> {
     ) -> Result<(), ExecuteError> {
         self.log_cleared_for = None;
         let entry = match self.performer.prepare_to_repeat(step).await {
+            Ok(()) if self.timer.releases >= MAX_RELEASES => {
+                Some(not_ready(step, format!("pods were deleted during their turn {MAX_RELEASES} times in this run")))
+            }
             Ok(()) => self.await_gates(step, GateStage::Before, &step.before, stop, stop_known).await,
             Err(_) if self.is_link_at_fault(step.id, stop).await => None,
-            Err(error) => Some(not_ready(step, &error)),
+            Err(error) => Some(not_ready(step, error.to_string())),
         };
         let Some(entry) = entry else { return Ok(()) };
         self.timer.must_repeat_step = false;
@@ -99,7 +116,7 @@ impl Driver<'_> {
     }
 }
 
-fn not_ready(step: &Step, error: &ExecuteError) -> Entry {
-    let judgement = Judgement { waiting: vec![error.to_string()], ..Judgement::default() };
+fn not_ready(step: &Step, reason: String) -> Entry {
+    let judgement = Judgement { waiting: vec![reason], ..Judgement::default() };
     gates_failed_entry(GateStage::Before, step.id, judgement, Duration::ZERO)
 }

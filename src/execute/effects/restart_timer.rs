@@ -5,7 +5,7 @@ use crate::execute::gates::observer::Observer;
 use crate::execute::interfaces::environment::MemberHandle;
 use crate::execute::interfaces::error::ExecuteError;
 use crate::host::HostError;
-use crate::plan::model::{Action, MemberAction, Operation, Step};
+use crate::plan::model::{Action, MemberAction, Step};
 use crate::runtime::restart_timer::{TIMER_DELAY, TimerOrder, TimerRequest, TimerState};
 use crate::runtime::{Digest, MemberNow, RuntimeError};
 use crate::units::MemberName;
@@ -14,7 +14,7 @@ use futures_util::future::join_all;
 
 /// Arms the timer for the stop with which a member's turn begins.
 pub(super) async fn arm_for_turn(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
-    if !starts_again(action) {
+    if !performer.plan.has_timer_for(action) {
         return Ok(());
     }
     let member = performer.world.member(&action.member)?;
@@ -39,7 +39,7 @@ pub(super) async fn arm_for_turn(performer: &Performer<'_>, action: &MemberActio
 
 /// Arms the timer for the stop of a rollback. If that of the turn is still armed, it already leads back to the member as it was.
 pub(super) async fn arm_for_rollback(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
-    if performer.world.member(&action.member)?.host.has_timer() || !starts_again(action) {
+    if performer.world.member(&action.member)?.host.has_timer() || !performer.plan.has_timer_for(action) {
         return Ok(());
     }
     arm(performer, action, vec![action.binary.new_sha256]).await
@@ -64,16 +64,7 @@ pub(super) async fn disarm(performer: &Performer<'_>, action: &MemberAction) -> 
     }
 }
 
-/// Returns whether the step ends with the same member running. One that leaves the cluster must stay down.
-fn starts_again(action: &MemberAction) -> bool {
-    action.operations.iter().any(|operation| matches!(operation, Operation::Start { .. })) && action.readds().is_none()
-}
-
 async fn arm(performer: &Performer<'_>, action: &MemberAction, binaries: Vec<Sha256>) -> Result<(), ExecuteError> {
-    // These runs start their members in an order of their own.
-    if performer.plan.replacement().is_some() || performer.plan.kind().recovers() {
-        return Ok(());
-    }
     let new_dir = performer.plan.move_of(&action.member).map(|planned| planned.record.to.as_str());
     let request = TimerRequest { member: &action.member, run: performer.run, binaries, new_dir };
     match performer.world.member(&action.member)?.runtime.arm_timer(&request).await {
@@ -117,6 +108,12 @@ impl<'a> Performer<'a> {
         self.world.members.values().find(|member| member.host.has_timer())
     }
 
+    /// Returns whether something other than the run is known to have ended the stop of the member that has a timer.
+    pub(in crate::execute) async fn is_member_released(&self) -> bool {
+        let Some(member) = self.timed_member() else { return false };
+        member.runtime.is_released().await.unwrap_or(false)
+    }
+
     /// Finds out what the timer of the step's member has done.
     pub(in crate::execute) async fn check_timer(
         &mut self,
@@ -129,6 +126,14 @@ impl<'a> Performer<'a> {
         // The gates of a stop need a running member.
         let order = if phase == TurnPhase::Stopping { TimerOrder::Expire } else { TimerOrder::Resume };
         let was_undone = match member.host.settle_timer(order).await? {
+            TimerState::Armed if member.runtime.is_released().await? => {
+                member.host.settle_timer(TimerOrder::Expire).await?;
+                self.notice(format!(
+                    "the pod of {} was deleted during its turn, and so is started again",
+                    action.member
+                ));
+                true
+            }
             TimerState::Armed => return Ok(Continuation::GoOn),
             TimerState::Expired(report) => {
                 self.notice(report.to_string());

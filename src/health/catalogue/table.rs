@@ -1245,6 +1245,10 @@ catalogue! {
         "Argo CD or Flux manages the StatefulSet, and Quorate cannot see whether its sync is paused.",
         "A sync during the run would undo it halfway, and replace pods without any gate.",
         "Pause the sync for the run.";
+    NoRestartTimer: "no-restart-timer", plan Decision,
+        "Kubernetes does not admit the holder pod, with which a member that is stopped for its turn comes back by itself.",
+        "If the run is interrupted, that member stays down until the command is repeated.",
+        "Remove the obstacle that the decision names: a missing permission, a policy or a quota.";
     ContextUnpinned: "context-unpinned", plan Decision,
         "The spec does not say in which Kubernetes cluster its StatefulSet is.",
         "The run would change the one of the current context, whichever that is.",

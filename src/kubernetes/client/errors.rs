@@ -55,7 +55,9 @@ impl From<kube::Error> for KubeError {
 /// Admission uses several codes, including that of a missing permission.
 fn is_from_admission(code: u16, message: &str) -> bool {
     if StatusCode::FORBIDDEN == code {
-        let lacks_permission = message.contains("User \"") && message.contains(" cannot ");
+        // The second is from the plugin OwnerReferencesPermissionEnforcement.
+        let lacks_permission = (message.contains("User \"") && message.contains(" cannot "))
+            || message.contains("you can't set finalizers on");
         return (message.contains("is forbidden") || message.contains("denied")) && !lacks_permission;
     }
     StatusCode::UNPROCESSABLE_ENTITY == code || message.contains("denied the request")

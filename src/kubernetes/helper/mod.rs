@@ -9,11 +9,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use holder::Holder;
 use manifest::{Blueprint, LOCKED_LABEL, SET_LABEL, SHELL, SharedMount};
 use serde_json::Value;
 pub(crate) use size::HelperSize;
 use tokio::io::AsyncReadExt;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OnceCell};
 use tokio::task::JoinHandle;
 
 use super::Lease;
@@ -55,7 +56,8 @@ pub(crate) struct Helper {
     /// The StatefulSet when the command began.
     first_read: SetObject,
     current: Mutex<Option<HelperPod>>,
-    holder: Mutex<Option<HelperPod>>,
+    holder: Mutex<Option<Holder>>,
+    holder_obstacle: OnceCell<Option<KubeError>>,
 }
 
 /// It is deleted on drop.
@@ -85,6 +87,7 @@ impl Helper {
             first_read,
             current: Mutex::new(None),
             holder: Mutex::new(None),
+            holder_obstacle: OnceCell::new(),
         };
         helper.running_pod().await?;
         Ok(helper)

@@ -67,7 +67,9 @@ impl HelperSize {
         let mut pod = set.new_pod(&format!("{}-0", set.name()));
         let etcd = pod.etcd();
         let mut all = vec![self.for_scripts(etcd); helpers];
-        all.extend(vec![self.for_idle_container(etcd); helpers]);
+        // Smaller helpers are better than no holder pod. If even they leave no room for one, the plan asks.
+        let holders = usize::from(self == Self::Usual);
+        all.extend(vec![self.for_idle_container(etcd); helpers + holders]);
         for container in pod.containers() {
             all.extend(vec![container.0["resources"].clone(); new_pods]);
         }

@@ -14,7 +14,7 @@ use crate::observe::member::{self, Declared, PathKind, Setup};
 use crate::observe::probe::{self, ProbeRequest};
 use crate::observe::probe_output::ProbeOutput;
 use crate::observe::{Purpose, facts};
-use crate::units::Sha256;
+use crate::units::{Hinted as _, Sha256};
 
 impl Observer<'_> {
     pub(super) async fn host_facts(
@@ -42,6 +42,7 @@ impl Observer<'_> {
             set_id: Sha256::of(found.set.uid().as_bytes()),
             is_enabled: found.pod.exists() && !found.pod.is_stopped(),
             lacks_claims: helper.lacks_claims().await,
+            timer_obstacle: helper.holder_obstacle(&found.pod).await.map(|error| error.problem()),
             stop_hook: hook::observe(host, &found.pod, self.options.probe_deadline).await?,
         });
         if !pod.is_running

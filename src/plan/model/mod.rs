@@ -496,6 +496,17 @@ impl Plan {
         })
     }
 
+    /// Returns whether a restart timer is to guard the stops of this turn.
+    pub(crate) fn has_timer_for(&self, action: &MemberAction) -> bool {
+        // These runs start their members in an order of their own.
+        if self.replacement().is_some() || self.kind().recovers() {
+            return false;
+        }
+        // A member that leaves the cluster must stay down.
+        let starts = action.operations.iter().any(|operation| matches!(operation, Operation::Start { .. }));
+        starts && action.readds().is_none()
+    }
+
     /// Returns the member re-add that this plan finishes, or the first that it starts.
     pub fn readding(&self) -> Option<&Replacement> {
         self.member_actions().find_map(MemberAction::readds)

@@ -52,6 +52,8 @@ impl SetMember<'_> {
     async fn start_disarmed(&self, options: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
         self.disarm_scripts().await?;
         self.check_timer().await?;
+        self.require_held().await?;
+        self.helper.expect_new_pod().await;
         let already = self.replace_pod(options).await.map_err(|error| self.error(error))?;
         // Only now, because Kubernetes replaces the pod once its timer is gone, with whatever the template has then.
         restart_timer::settle(self.installer.host, TimerOrder::Disarm).await?;
@@ -66,6 +68,14 @@ impl SetMember<'_> {
         let host = self.installer.host;
         if host.fence().is_some() {
             run_script(host, scripts::CHECK_TIMER, &[], MARGIN).await?;
+        }
+        Ok(())
+    }
+
+    /// Fails if another pod has taken the place of the held one. No gate has allowed a stop of that.
+    async fn require_held(&self) -> Result<(), RuntimeError> {
+        if self.is_released().await? {
+            return Err(RuntimeError::invalid("pod", &self.helper.member, "was replaced while it was to stay stopped"));
         }
         Ok(())
     }
@@ -203,6 +213,7 @@ impl MemberRuntime for SetMember<'_> {
                 run_script(self.installer.host, scripts::CHECK_SPACE, &args, MARGIN).await?;
             }
             self.disarm_scripts().await?;
+            self.require_held().await?;
             let since = Instant::now();
             let stopped = match self.helper.is_holding(&pod).await {
                 true => self.helper.set.stop_while_held(&pod).await,
@@ -233,6 +244,10 @@ impl MemberRuntime for SetMember<'_> {
             }
             Ok(())
         })
+    }
+
+    fn is_released(&self) -> HostCall<'_, bool> {
+        Box::pin(async move { self.helper.has_lost_held_pod().await.map_err(|error| self.error(error)) })
     }
 
     /// The options stay in this pod, where etcd no longer reads them. A learner may fail its probe, so that is not awaited.

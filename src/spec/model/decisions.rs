@@ -33,6 +33,7 @@ standing_decisions! {
     DataNotDurable: "data-not-durable",
     EndpointsReplaced: "endpoints-replaced",
     InitialClusterOutdated: "initial-cluster-outdated",
+    NoRestartTimer: "no-restart-timer",
     OpenToNetwork: "open-to-network",
     QuorumUnproved: "quorum-unproved",
     SharedBinary: "shared-binary",

@@ -45,11 +45,26 @@ pub(super) fn check(plan: &Plan, inventory: &Inventory, leaves_scripts: bool, fi
             check_resolved(view, findings);
         }
     }
+    check_timers(plan, inventory, findings);
     if disarms_hook {
         findings.rule(PlanRule::StartScript).warn(
             "the chart's preStop hook removes a member whenever it stops. The run prevents that for good, by moving \
              the file member_id aside. From then on, shrink the cluster only with quorate",
         );
+    }
+}
+
+/// Asks before a member is stopped for its turn without a restart timer.
+fn check_timers(plan: &Plan, inventory: &Inventory, findings: &mut Findings) {
+    let obstacle = plan.steps_of_all_stages().find_map(|step| {
+        let Action::Member(action) = &step.action else { return None };
+        if action.only_starts() || !plan.has_timer_for(action) {
+            return None;
+        }
+        inventory.member(&action.member)?.host.known()?.launch.in_set.as_ref()?.timer_obstacle.clone()
+    });
+    if let Some(problem) = obstacle {
+        findings.rule(PlanRule::NoRestartTimer).warn(problem.context("the restart timer cannot have its holder pod"));
     }
 }
 
