@@ -85,6 +85,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
             data_dir: None,
             unit: None,
             container: None,
+            paths: Default::default(),
             unlisted: None,
         }
     };

@@ -267,6 +267,7 @@ pub fn declared_member(name: MemberName, no: MemberNo) -> Member {
         data_dir: None,
         unit: None,
         container: None,
+        paths: Default::default(),
         unlisted: None,
     }
 }

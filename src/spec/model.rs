@@ -158,6 +158,9 @@ pub struct Member {
     /// The member's Compose service or container name, if it differs from the runtime's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub container: Option<String>,
+    /// The files of a member that is created in an adopted cluster, by their options, where the other members do not show them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) paths: BTreeMap<String, String>,
     /// Set if the member has no block, and was found in the cluster under `unlisted_members = "remove"`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) unlisted: Option<Unlisted>,

@@ -98,6 +98,7 @@ fn common_form(
     let own_words = [
         declared.map(|declared| declared.address.as_str()),
         member.host().map(|host| host.hostname.as_str()),
+        member.host().and_then(|host| host.hostname.split('.').next()),
         Some(member.view.name.as_str()),
     ];
     let words = own_words.into_iter().flatten().filter(|word| word.len() > 1);

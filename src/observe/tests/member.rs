@@ -111,6 +111,7 @@ fn m1() -> Member {
         data_dir: None,
         unit: None,
         container: None,
+        paths: Default::default(),
         unlisted: None,
     }
 }

@@ -194,6 +194,7 @@ fn member(name: &str) -> Member {
         data_dir: None,
         unit: None,
         container: None,
+        paths: Default::default(),
         unlisted: None,
     }
 }

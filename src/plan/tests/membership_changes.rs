@@ -1,7 +1,7 @@
 //! Adding, removing and replacing members.
 
 use super::builders::*;
-use crate::facts::inventory::{Device, IllHealth, Observed};
+use crate::facts::inventory::{Device, IllHealth, Observed, OptionFact};
 use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::options::Sources;
 use crate::plan::changes::membership;
@@ -9,7 +9,7 @@ use crate::plan::model::{Action, Gate, MembershipChange, Operation, Plan, Refusa
 use crate::plan::preconditions::needs::{Gathered, NoPlan};
 use crate::plan::{Held, Input};
 use crate::spec::model::HoldPoint;
-use crate::units::Bytes;
+use crate::units::{Bytes, option_variable};
 use crate::view::{Style, plan_text};
 
 impl Situation {
@@ -32,7 +32,7 @@ impl Situation {
         self.every_etcd(|etcd| etcd.members.retain(|listed| listed.name != member))
     }
 
-    pub(super) fn absent(self, member: &str) -> Self {
+    pub(crate) fn absent(self, member: &str) -> Self {
         self.declared(|cluster| {
             let index = cluster.members.iter().position(|declared| declared.name.as_str() == member).unwrap();
             cluster.absent.push(cluster.members.remove(index));
@@ -302,6 +302,72 @@ fn packaged() -> Situation {
             ];
         })
     })
+}
+
+/// Moves each member's options from its arguments to an environment file.
+pub(super) fn with_environment_files(situation: Situation, path: &str) -> Situation {
+    situation.every_facts(|facts| {
+        let assignment = |option: &OptionFact| (option_variable(&option.name), option.value.clone());
+        let mut environment: Vec<(String, String)> = facts.options.iter().map(assignment).collect();
+        environment.push(("ETCD_INITIAL_CLUSTER_STATE".to_owned(), "new".to_owned()));
+        let lines: Vec<String> = environment.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
+        let unit = format!("[Service]\nEnvironmentFile={path}\nExecStart=/usr/bin/etcd\n");
+        facts.args.clear();
+        facts.options =
+            Sources { args: Vec::new(), environment: environment.into_iter().collect() }.options(None, &KNOWLEDGE);
+        facts.files = vec![
+            SettingsFile { path: "/etc/systemd/system/etcd.service".to_owned(), kind: SettingsKind::Unit, text: unit },
+            SettingsFile { path: path.to_owned(), kind: SettingsKind::Environment, text: lines.concat() },
+        ];
+    })
+}
+
+/// Three members whose `cert-file` is given by their number, and an empty host for m4.
+fn with_certificates(path: impl Fn(usize) -> String) -> Situation {
+    let url = Some("https://10.0.0.14:2379".to_owned());
+    let situation = with_members("3.5.37", 4).not_created("m4").declared(|cluster| cluster.members[3].client_url = url);
+    (1..=3).fold(situation, |situation, number| {
+        let member = format!("m{number}");
+        situation.option(&member, "cert-file", &path(number)).option(&member, "key-file", "/etc/ssl/key.pem")
+    })
+}
+
+#[test]
+fn a_path_that_follows_the_host_name_is_shown_as_derived() {
+    let plan = with_certificates(|number| format!("/etc/ssl/etcd/member-db{number}.pem")).changed(&[]);
+    assert_eq!(argument_of(&plan, "m4", "cert-file"), "/etc/ssl/etcd/member-db4.pem");
+    let text = unwrapped(&render_plan(&plan));
+    assert!(
+        text.contains("follow those of m1: cert-file /etc/ssl/etcd/member-db4.pem (by its host's short name)"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_borrowed_path_is_named_and_can_be_declared() {
+    let situation = with_certificates(|number| format!("/etc/ssl/rack-{}.pem", number * 7));
+    let text = unwrapped(&render_plan(&situation.changed(&[])));
+    assert!(text.contains("cert-file /etc/ssl/rack-7.pem is borrowed from m1"), "{text}");
+    assert!(text.contains("set paths = { cert-file = "), "{text}");
+
+    let own = [("cert-file".to_owned(), "/etc/ssl/rack-2.pem".to_owned())];
+    let plan = situation.declared(|cluster| cluster.members[3].paths = own.into()).changed(&[]);
+    assert_eq!(argument_of(&plan, "m4", "cert-file"), "/etc/ssl/rack-2.pem");
+    assert!(!render_plan(&plan).contains("borrowed"));
+}
+
+#[test]
+fn a_missing_certificate_says_where_its_path_is_from_and_creates_no_root() {
+    let situation = with_certificates(|number| format!("/etc/ssl/db{number}.pem"))
+        .every_host(|host| host.processes.iter_mut().for_each(|process| "root".clone_into(&mut process.user)))
+        .host("m4", |host| {
+            let mut missing = certificate("cert-file", &[]);
+            "/etc/ssl/db4.pem".clone_into(&mut missing.path);
+            missing.problem = Some("it does not exist".to_owned());
+            host.certificates_without_member = vec![missing];
+        });
+    let fix = situation.membership(&[]).unwrap().unwrap_err()[0].joined_fix().to_string();
+    assert!(fix.contains("/etc/ssl/db4.pem follows that of m1") && !fix.contains("useradd"), "{fix}");
 }
 
 #[test]

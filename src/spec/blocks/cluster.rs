@@ -342,6 +342,12 @@ fn check_conflicts(members: &[member::DecodedMember], runtime: &Runtime, cx: &mu
             }
         }
     }
+    let derives_paths = (runtime.is_host_service() && !runtime.is_managed()) || *runtime == runtime::unknown();
+    if !derives_paths && let Some(site) = members.iter().find_map(|decoded| decoded.paths_site) {
+        let detail =
+            "Only a new member of an adopted systemd cluster gets its paths from the others. Use `settings` instead.";
+        cx.reports.error(SpecRule::NoEffect, site, "Paths have no effect", detail);
+    }
     match runtime.members_per_host() {
         MembersPerHost::One { unit } => check_one_member_per_host(members, Some(unit), runtime.name(), cx),
         // The runtime block is invalid, which was already reported.

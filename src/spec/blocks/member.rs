@@ -1,6 +1,8 @@
 //! `member` blocks. With `for_each`, one block declares several members. Its label then names the group, and each
 //! member is named after its key unless `name` is set.
 
+use std::collections::BTreeMap;
+
 use hcl_edit::structure::Block;
 
 use super::super::eval::Each;
@@ -19,7 +21,18 @@ use crate::spec::value::Value;
 use crate::units::MemberName;
 
 pub const SCHEMA: Schema = Schema {
-    attributes: &["address", "name", "for_each", "client_url", "peer_url", "data_dir", "unit", "container", "state"],
+    attributes: &[
+        "address",
+        "name",
+        "for_each",
+        "client_url",
+        "peer_url",
+        "data_dir",
+        "paths",
+        "unit",
+        "container",
+        "state",
+    ],
     blocks: &["connection"],
 };
 /// More members than this indicates a mistake in `for_each`. etcd recommends at most seven.
@@ -36,6 +49,7 @@ pub struct DecodedMember {
     /// The location of `unit`, if it is set.
     pub unit_site: Option<Site>,
     pub container_site: Option<Site>,
+    pub paths_site: Option<Site>,
     /// The `host:port` of the client and peer URLs, declared or default.
     pub client_endpoint: String,
     pub peer_endpoint: String,
@@ -112,6 +126,7 @@ fn member(
     let client = url(section, "client_url", Some(host), cx);
     let peer = url(section, "peer_url", Some(host), cx);
     let data_dir = paths::on_host(section, "data_dir", cx);
+    let paths = own_paths(section, cx);
     let unit = runtime::unit(section, cx);
     let container = container::plain_name(section, "container", cx);
     let is_absent = is_absent(section, cx);
@@ -133,6 +148,7 @@ fn member(
         is_local: connection.is_local(),
         is_absent,
         unit_site: unit.as_ref().map(|unit| unit.site),
+        paths_site: (!paths.is_empty()).then(|| section.site_of_attribute("paths")),
         container_site: container.as_ref().map(|container| container.site),
         member: Member {
             name: name.value,
@@ -143,6 +159,7 @@ fn member(
             data_dir,
             unit: unit.map(|unit| unit.value),
             container: container.map(|container| container.value),
+            paths,
             unlisted: None,
         },
         address_site: address.site,
@@ -151,6 +168,24 @@ fn member(
         client_endpoint,
         peer_endpoint,
     })
+}
+
+fn own_paths(section: &Section, cx: &mut Cx) -> BTreeMap<String, String> {
+    let mut found = BTreeMap::new();
+    for (option, Placed { value, site }) in section.map("paths", cx).unwrap_or_default() {
+        let takes_path =
+            (option.ends_with("-file") && option != "config-file") || matches!(&*option, "wal-dir" | "log-outputs");
+        let Some(path) = value.to_text().filter(|_| takes_path && !value.contains_secret()) else {
+            let detail = "Each entry must be an option of etcd that names a file, with its path, as in { cert-file = \"/etc/etcd/m4.crt\" }.";
+            cx.reports.error(SpecRule::Value, site, "Invalid paths", detail);
+            continue;
+        };
+        if let Err(reason) = paths::check_host_path(&path) {
+            cx.reports.error(SpecRule::Value, site, "Invalid host path", reason);
+        }
+        found.insert(option, path);
+    }
+    found
 }
 
 pub(super) fn is_absent(section: &Section, cx: &mut Cx) -> bool {

@@ -147,14 +147,14 @@ fn certificate_hint(cluster: &Cluster) -> String {
     }
     let files = "add a `certificates` block to have them issued, or copy the certificates and keys to the host first";
     match cluster.runtime.service_account() {
-        Some(user) => {
+        Some(user) if user != "root" && !user.bytes().all(|byte| byte.is_ascii_digit()) => {
             format!(
                 "{files}. They must be readable by the account {user}: create it if it does not exist (`useradd \
                  --system --user-group --no-create-home --shell /usr/sbin/nologin {user}`), then `chown {user}` the \
                  keys"
             )
         }
-        None => files.to_owned(),
+        _ => files.to_owned(),
     }
 }
 

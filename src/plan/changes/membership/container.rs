@@ -68,7 +68,7 @@ pub(super) fn copy_files(
     findings: &mut Findings,
 ) {
     let survey = Survey::from_inventory(input.inventory);
-    let Some(model) = Model::find(input.cluster, &survey) else { return };
+    let Some(model) = Model::find(input.cluster, &survey, change.declared) else { return };
     let name = change.name();
     let from = &model.declared.name;
     let files = survey.member(from).and_then(SurveyedMember::host).map_or(&[][..], |host| &host.launch.files);
@@ -139,8 +139,7 @@ fn copy(
     if copies.iter().map(|copy| copy.text.len()).sum::<usize>() > MAX_BYTES {
         return Err(Obstacle::TooLarge);
     }
-    let name =
-        container.name.as_ref().map(|name| if mentions(name) { name.clone() } else { model.substitute(name, new) });
+    let name = container.name.as_ref().map(|name| if mentions(name) { name.clone() } else { model.substitute(name) });
     let container = Some(ContainerFacts { name, ..container.clone() });
     Ok(CopiedService { from: model.declared.name.clone(), unit: String::new(), files: copies, container })
 }

@@ -80,7 +80,7 @@ pub fn copy_service(
     let files = rest.iter().filter_map(|file| {
         let path = match file.kind {
             SettingsKind::Unit | SettingsKind::DropIn => drop_in_path(&file.path, model_unit, new_unit)?,
-            _ => adapt_path(model, new, &file.path),
+            _ => adapt_path(model, &file.path),
         };
         Some(CopiedFile { path, text: adapted(file) })
     });
@@ -187,20 +187,20 @@ pub(super) fn adapt_other_lines(model: &Model<'_>, new: &Member, file: &Settings
     let adapt = |line: &str| match model.other {
         _ if !has(model.facts, line) => line.to_owned(),
         Some(other) if has(other, line) => line.to_owned(),
-        Some(_) => model.substitute(line, new),
+        Some(_) => model.substitute(line),
         // Without a member to compare with, a name such as `etcd` may mean anything.
         None => replace_word(line, &model.declared.address, &new.address),
     };
     file.text.split('\n').map(adapt).collect::<Vec<_>>().join("\n")
 }
 
-pub(super) fn adapt_path(model: &Model<'_>, new: &Member, path: &str) -> String {
+pub(super) fn adapt_path(model: &Model<'_>, path: &str) -> String {
     let is_shared = match model.other {
         Some(other) => other.files.iter().any(|file| file.path == path),
         // The unit either names the path, or builds it from a specifier such as %i.
         None => model.facts.files.iter().any(|file| file.text.contains(path)),
     };
-    if is_shared { path.to_owned() } else { model.substitute(path, new) }
+    if is_shared { path.to_owned() } else { model.substitute(path) }
 }
 
 /// Returns where a drop-in goes, or `None` if it is temporary or applies to all of its host's services.

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use super::own_words::{Derived, OwnWords};
 use crate::diff::tls;
 use crate::facts::inventory::{Inventory, ListedMember, MemberFacts};
 use crate::facts::settings::SettingsKind;
@@ -40,11 +41,15 @@ pub struct Model<'a> {
     user: &'a str,
     /// A second member, which shows what differs between members.
     pub other: Option<&'a MemberFacts>,
+    words: OwnWords<'a>,
+    words_of_other: OwnWords<'a>,
+    words_of_new: OwnWords<'a>,
 }
 
 impl<'a> Model<'a> {
     /// Returns the first serving member. If none is serving, as in a recovery, returns the first one that has data.
-    pub fn find(cluster: &'a Cluster, survey: &Survey<'a>) -> Option<Self> {
+    pub fn find(cluster: &'a Cluster, survey: &Survey<'a>, new: &'a Member) -> Option<Self> {
+        let words_of_new = OwnWords::of(new, survey.member(&new.name));
         let mut models = cluster.members.iter().filter_map(|declared| {
             let member = survey.member(&declared.name)?;
             let facts = member.facts()?;
@@ -53,24 +58,53 @@ impl<'a> Model<'a> {
                 Some(etcd) => !survey.is_in_other_cluster(etcd),
                 None => facts.data_dir.has_member && !survey.any_serving(),
             };
-            let process = member.host()?.processes.iter().find(|process| process.is_declared_member);
+            let host = member.host()?;
+            // The owner of the data may be a number that has no account.
+            let account = host.unit.as_ref().map(|_| host.vitals.account.as_deref().unwrap_or("root"));
+            let words = OwnWords::of(declared, Some(member));
             is_model.then_some(Self {
                 declared,
                 facts,
                 version: etcd.map(|etcd| &etcd.server_version).or(facts.binary.version.as_ref())?,
                 listed: etcd.and_then(|etcd| member.entry_in(&etcd.members)),
-                user: process.map_or(facts.data_dir.owner.as_str(), |process| process.user.as_str()),
+                user: member
+                    .own_process()
+                    .map(|process| process.user.as_str())
+                    .or(account)
+                    .unwrap_or(&facts.data_dir.owner),
                 other: None,
+                words,
+                words_of_other: words,
+                words_of_new,
             })
         });
         let first = models.next()?;
-        Some(Self { other: models.next().map(|other| other.facts), ..first })
+        Some(match models.next() {
+            Some(second) => Self { other: Some(second.facts), words_of_other: second.words, ..first },
+            None => first,
+        })
     }
 
-    /// Replaces this member's address and name with those of `new`.
-    pub fn substitute(&self, text: &str, new: &Member) -> String {
-        let text = replace_word(text, &self.declared.address, &new.address);
-        replace_word(&text, self.declared.name_on_host().as_str(), new.name.as_str())
+    /// Replaces the words that stand for this member with those of the new one.
+    pub fn substitute(&self, text: &str) -> String {
+        self.words.replace_all(text, self.words_of_new).value
+    }
+
+    /// Returns the new member's value of an option. Returns `None` if the members differ in it, and no rule explains how. A value
+    /// that they share is copied as it is, even if it happens to contain a member's name.
+    pub fn derive(&self, option: &str, value: &str) -> Option<Derived> {
+        let of_other = self.other.and_then(|other| match option {
+            "data-dir" => Some(&other.data_dir.path),
+            option => other.option(option).map(|set| &set.value),
+        });
+        match of_other {
+            Some(text) => self.words.replace_like(value, self.words_of_new, (self.words_of_other, text)),
+            None => Some(self.words.replace_all(value, self.words_of_new)),
+        }
+    }
+
+    fn adapt(&self, option: &str, value: &str) -> String {
+        self.derive(option, value).map_or_else(|| self.substitute(value), |derived| derived.value)
     }
 }
 
@@ -95,13 +129,8 @@ pub(crate) fn derived_cluster(
     if !matches!(survey.member(&new.name)?.status, MemberState::Absent { .. }) {
         return None;
     }
-    let model = Model::find(cluster, &survey)?;
-    let Model { facts, version, listed, user, other, .. } = model;
-    // A value that all members share is copied as it is, even if it happens to contain a member's name.
-    let adapt = |value: &str, others: Option<&str>| match others {
-        Some(others) if others == value => value.to_owned(),
-        _ => model.substitute(value, new),
-    };
+    let model = Model::find(cluster, &survey, new)?;
+    let Model { facts, version, listed, user, .. } = model;
     // The new host is checked before it has a container, so paths must be the host's.
     let container = facts.container.as_ref().filter(|container| container.file_kind.starts_container());
     let on_host =
@@ -109,8 +138,7 @@ pub(crate) fn derived_cluster(
     let mut settings = BTreeMap::new();
     for (name, value) in flags(facts, version, knowledge) {
         if !NOT_COPIED.contains(&name) && !name.starts_with("discovery") {
-            let others = other.map(|other| other.option(name).map_or("", |option| option.value.as_str()));
-            settings.insert(name.to_owned(), on_host(&adapt(value, others)));
+            settings.insert(name.to_owned(), on_host(&model.adapt(name, value)));
         }
     }
     for (name, own_url) in [("listen-client-urls", &new.client_url), ("listen-peer-urls", &new.peer_url)] {
@@ -119,12 +147,13 @@ pub(crate) fn derived_cluster(
         settings.extend(urls.map(|urls| (name.to_owned(), urls)));
     }
     settings.extend(cluster.settings.iter().map(|(name, value)| (name.clone(), on_host(value))));
+    settings.extend(new.paths.clone());
 
     let url = |listed: Option<&String>, option: &str| {
         let configured = || facts.option(option)?.value.split(',').next();
         with_host(listed.map(String::as_str).or_else(configured)?, &new.address)
     };
-    let data_dir = adapt(&facts.data_dir.path, other.map(|other| other.data_dir.path.as_str()));
+    let data_dir = model.adapt("data-dir", &facts.data_dir.path);
     let member = Member {
         client_url: new
             .client_url

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::changes::{Changes, MemberChange};
 use super::copy::{copy_service, dependencies};
 use super::derive::{Model, derived_cluster, flags, manifest_template};
-use super::{Purpose, bootstrap, container, trial};
+use super::{Purpose, bootstrap, container, paths, trial};
 use crate::facts::inventory::{HostFacts, MemberFacts, OptionSource};
 use crate::facts::settings::SettingsChange;
 use crate::facts::survey::Survey;
@@ -151,6 +151,9 @@ fn created(
     })
     .pop()?;
     check_no_secret(change, &action.args, findings);
+    if !whole.cluster.runtime.is_managed() {
+        paths::explain(whole, change.declared, findings);
+    }
     let copies = !whole.cluster.runtime.is_managed() && !whole.cluster.runtime.uses_images();
     if copies {
         check_instance(whole, change, host, findings);
@@ -178,9 +181,14 @@ fn created(
 
 /// Gives a new member of an adopted cluster the files of an existing one and returns their trial, or warns that it keeps the
 /// template's unit.
-fn copy_files(input: &Input<'_>, new: &Member, action: &mut CreateAction, findings: &mut Findings) -> Option<Trial> {
+pub(in crate::plan) fn copy_files(
+    input: &Input<'_>,
+    new: &Member,
+    action: &mut CreateAction,
+    findings: &mut Findings,
+) -> Option<Trial> {
     let survey = Survey::from_inventory(input.inventory);
-    let model = Model::find(input.cluster, &survey)?;
+    let model = Model::find(input.cluster, &survey, new)?;
     let name = &new.name;
     let from = &model.declared.name;
     let unit_of = |member: &MemberName| {

@@ -15,6 +15,8 @@ pub(in crate::plan) mod derive;
 mod external;
 mod history;
 pub(in crate::plan) mod joining;
+mod own_words;
+pub(in crate::plan) mod paths;
 mod projection;
 mod steps;
 pub(in crate::plan) mod trial;

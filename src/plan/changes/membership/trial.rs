@@ -56,7 +56,7 @@ impl Existing<'_> {
             arguments.extend(with_log_files(&options));
         }
         let unsupported_arch = self.knowledge.features(self.version).unsupported_arch(self.arch).map(str::to_owned);
-        Trial { program: None, arguments, unsupported_arch, copies_data, contact: Vec::new() }
+        Trial { program: None, arguments, unsupported_arch, copies_data, contact: Vec::new(), staged_by: None }
     }
 }
 
@@ -69,6 +69,7 @@ pub fn of_new_member(create: &CreateAction) -> Trial {
         unsupported_arch: create.spec.environment.get("ETCD_UNSUPPORTED_ARCH").cloned(),
         copies_data: false,
         contact: Vec::new(),
+        staged_by: None,
     }
 }
 
@@ -80,7 +81,7 @@ pub fn of_copied_service(create: &CreateAction, has_config_file: bool) -> Trial 
     }
     let options = options_of(create);
     arguments.extend(alone(&create.member, &options).into_iter().chain(with_log_files(&options)));
-    Trial { program: None, arguments, unsupported_arch: None, copies_data: false, contact: Vec::new() }
+    Trial { program: None, arguments, unsupported_arch: None, copies_data: false, contact: Vec::new(), staged_by: None }
 }
 
 /// Returns the arguments of [`Trial::contact`], or none if the peers do not use TLS. The member advertises a URL that no member

@@ -86,6 +86,7 @@ pub(crate) fn at_url(cluster: &Cluster, name: &MemberName, url: &str, earlier: &
         data_dir: known.and_then(|known| known.data_dir.clone()),
         unit: namesake.and_then(|member| member.unit.clone()),
         container: namesake.and_then(|member| member.container.clone()),
+        paths: Default::default(),
         unlisted: None,
     })
 }

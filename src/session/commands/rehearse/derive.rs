@@ -153,6 +153,7 @@ pub(super) fn blueprint(
         data_dir: None,
         unit: None,
         container: None,
+        paths: Default::default(),
         unlisted: None,
     };
     let all: Vec<Member> = all.iter().enumerate().map(place).collect();
