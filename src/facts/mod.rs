@@ -13,6 +13,7 @@ pub(crate) mod keys;
 pub(crate) mod kubeadm;
 pub(crate) mod log_damage;
 pub(crate) mod log_end;
+pub(crate) mod missing_parts;
 pub(crate) mod origin;
 pub(crate) mod peer_identity;
 pub(crate) mod pod;

@@ -95,6 +95,12 @@ impl Properties {
         self.all("EnvironmentFiles").iter().chain(self.all("EnvironmentFile")).map(without_flags).collect()
     }
 
+    /// Returns the environment files without which the unit does not start.
+    pub fn required_environment_files(&self) -> Vec<String> {
+        let all = self.all("EnvironmentFiles").iter().chain(self.all("EnvironmentFile"));
+        all.filter_map(|value| value.strip_suffix(" (ignore_errors=no)")).map(str::to_owned).collect()
+    }
+
     /// Returns the `ExecStart` command. This is only a fallback for when `busctl` is unavailable, because an argument
     /// with spaces looks like several arguments here.
     pub fn exec_start(&self) -> Option<Exec> {

@@ -17,6 +17,7 @@ pub(crate) mod identity;
 pub(crate) mod links;
 pub(crate) mod member;
 pub(crate) mod member_list;
+pub(crate) mod missing_parts;
 pub(crate) mod pods;
 pub(crate) mod raft_voters;
 pub(crate) mod replication;

@@ -19,7 +19,7 @@ use crate::observe::member::{
 use crate::observe::probe_output::{DataDir, Point, ProbeOutput, Process};
 use crate::observe::runtimes::{observer, text_file};
 use crate::observe::snap_file::RaftSnapshotFile;
-use crate::observe::{certificates, exit, silent, wal};
+use crate::observe::{certificates, exit, missing_parts, silent, wal};
 use crate::pki::Certificate;
 use crate::units::{
     Bytes, ClusterId, MemberId, MemberName, RaftIndex, Sha256, Timestamp, Version, absolute, host_text,
@@ -56,6 +56,8 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
             .as_ref()
             .is_some_and(|facts| output.data.get(&facts.data_dir.path).is_some_and(|data| data.is_hidden)),
         account: setup.account.as_ref().map(|account| account.user.clone()),
+        has_dynamic_account: missing_parts::has_dynamic_account(output),
+        is_account_missing: missing_parts::is_account_missing(output),
         start_timeout: output.unit.as_ref().and_then(|unit| unit.properties.start_timeout()),
         peer_chain: certificates_in("peer-cert-file").unwrap_or_default(),
         pause: output.pause.clone(),
@@ -129,6 +131,7 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
         notes,
     };
     observer(declared.runtime).record_service(output, setup, &mut host);
+    host.vitals.missing_parts = missing_parts::find(output, setup, declared, &host);
     host
 }
 
@@ -226,6 +229,9 @@ fn member_facts(
         Ok(resolved) => resolved,
         Err(why) => return Some(Err(why)),
     };
+    if let Some(path) = missing_parts::option_files(output, setup, declared).first() {
+        return Some(Err(format!("{path} is missing, so the member's options are unknown")));
+    }
     let data_dir = resolved.data_dir(&setup.base);
     if data_in_stopped_container(output, setup, declared).is_some() {
         return Some(Err(format!(

@@ -217,6 +217,9 @@ pub fn missing_paths(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_
     {
         need(PathKind::Binary, path.clone());
     }
+    if !super::missing_parts::option_files(output, setup, declared).is_empty() {
+        need(PathKind::Data, declared_data_dir(declared.member, declared.runtime));
+    }
     let Some(sources) = &setup.sources else {
         need(PathKind::Data, declared_data_dir(declared.member, declared.runtime));
         if let Some(path) = declared.runtime.shared_install_path() {

@@ -29,6 +29,7 @@ mod file_cache;
 pub(crate) mod fuzzing;
 pub(crate) mod links;
 mod member;
+mod missing_parts;
 mod observation;
 mod patience;
 pub mod peer_names;

@@ -13,9 +13,11 @@ use super::scripts::{self, Text};
 use crate::erased::Order as _;
 use crate::facts::inventory::{ContainerFacts, MemberFacts};
 use crate::facts::log_end::AsideData;
+use crate::facts::missing_parts::MissingPart;
 use crate::facts::setup::{FileContent, FileRole, HostFile, MemberSetup};
 use crate::host::Host;
 use crate::observe::wal::read_aside;
+use crate::plan::model::MissingParts;
 use crate::site::{Site, check_path};
 use crate::spec::model::{Cluster, Container, Runtime};
 use crate::units::{ClusterIdentity, MemberName, RaftIndex};
@@ -123,8 +125,49 @@ impl<'a> MemberInstallation<'a> {
         }
     }
 
+    /// Gives a stopped member the parts that it lacks. It replaces nothing, and keeps no list, because the files are the member's own.
+    pub async fn add_missing(
+        &self,
+        missing: &MissingParts,
+        mut files: Vec<HostFile>,
+        run: &str,
+    ) -> Result<(), RuntimeError> {
+        let unit = self.runtime.unit().unwrap_or_default();
+        let account = missing.parts.iter().find_map(|part| match part {
+            MissingPart::Account { name } => Some(name.as_str()),
+            _ => None,
+        });
+        let mut args = vec![unit, account.unwrap_or_default(), &missing.data_dir];
+        args.extend(missing.owned.iter().map(String::as_str));
+        self.run(scripts::PREPARE_MEMBER, &args).await?;
+        files.extend(missing.texts.iter().map(|file| HostFile {
+            role: if file.path.ends_with(unit) { FileRole::Definition } else { FileRole::Config },
+            path: file.path.clone(),
+            owner: "root".to_owned(),
+            group: "root".to_owned(),
+            mode: "644".to_owned(),
+            content: FileContent::Text(format!("{}\n", file.text.trim_end())),
+        }));
+        self.write(&files, [run, &missing.data_dir, "", ""]).await?;
+        for part in &missing.parts {
+            match (part, &missing.release_dir) {
+                (MissingPart::Binary { path }, Some(release)) => {
+                    self.run(scripts::INSTALL_PROGRAMS, &[release, &check_path("binary", path)?, ""]).await?;
+                }
+                (MissingPart::Unit { name }, _) => self.run(scripts::LOAD_UNIT, &[name]).await?,
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
     async fn write_files(&self, setup: &MemberSetup, run: &str) -> Result<(), RuntimeError> {
-        let mut files: Vec<&HostFile> = setup.files.iter().filter(|file| file.role != FileRole::Inspection).collect();
+        self.write(&setup.files, [run, &setup.data_dir, setup.account.as_deref().unwrap_or_default(), &self.list]).await
+    }
+
+    /// `args` are those of `write-files.sh`.
+    async fn write(&self, files: &[HostFile], args: [&str; 4]) -> Result<(), RuntimeError> {
+        let mut files: Vec<&HostFile> = files.iter().filter(|file| file.role != FileRole::Inspection).collect();
         if files.is_empty() {
             return Ok(());
         }
@@ -143,7 +186,6 @@ impl<'a> MemberInstallation<'a> {
             input.push_str(&format!("{}|{mode}|{owner}|{group}|{encoded}|{path}\n", role.word()));
         }
         input.push_str("end\n");
-        let args = [run, &setup.data_dir, setup.account.as_deref().unwrap_or_default(), &self.list];
         run_script_with_input(self.host, scripts::WRITE_FILES, &args, input.as_bytes(), CREATE_DEADLINE).await.map(drop)
     }
 

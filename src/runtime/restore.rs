@@ -23,7 +23,7 @@ const BYTES_PER_SECOND: u64 = 4 * 1024 * 1024;
 pub struct RestoreRequest<'a> {
     /// The ID of the run, which is used in the names of the new files.
     pub id: &'a str,
-    /// The owner to use if there is no data directory yet.
+    /// The member's account, which gets the data unless it can write to the present directory.
     pub user: Option<&'a str>,
     pub from: RestoreFrom<'a>,
     /// The file on the controller to send.

@@ -103,6 +103,7 @@ scripts! {
     FINISH_INSTALLATION = "finish the installation", ["finish-installation.sh"];
     UNDO_INSTALLATION = "undo the earlier installation", ["lib-data-swap.sh", "lib-uninstall.sh", "undo-installation.sh"];
     REMOVE_COPY = "remove the copy", ["lib-data-swap.sh", "lib-uninstall.sh", "remove-copy.sh"];
+    PREPARE_MEMBER = "prepare the member", ["lib-user.sh", "prepare-member.sh"];
     LOAD_UNIT = "load the unit", ["lib-systemd.sh", "load-unit.sh"];
     READ_PEM = "read certificates", ["read-pem.sh"];
     WRITE_PEM = "write a certificate file", ["lib-user.sh", "write-pem.sh"];

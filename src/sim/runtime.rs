@@ -303,7 +303,8 @@ impl MemberRuntime for SimMember<'_> {
     fn try_start<'a>(&'a self, trial: &'a Trial, _timeout: Duration) -> HostCall<'a, TrialOutcome> {
         Box::pin(async move {
             let no = self.no;
-            self.query("trial start", |run| run.sim.world.trial(no, trial.copies_data)).await
+            self.query("trial start", |run| run.sim.world.trial(no, trial.copies_data && trial.staged_by.is_none()))
+                .await
         })
     }
 

@@ -21,6 +21,9 @@ pub struct Trial {
     /// and the member accept each other's certificates.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub contact: Vec<String>,
+    /// The restore whose staged data is copied instead of the member's. Only its run knows that ID.
+    #[serde(skip)]
+    pub staged_by: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

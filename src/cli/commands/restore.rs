@@ -52,6 +52,10 @@ pub(in crate::cli) struct RestoreArgs {
     /// With -as-copy, the name of the source, if the spec has another for the copy.
     #[arg(long, value_name = "CLUSTER", requires = "as_copy")]
     copy_of: Option<ClusterName>,
+    /// Only install what stopped members have lost, such as a unit or certificates, from the newest backup. No data changes.
+    #[arg(long, group = "source", conflicts_with_all = ["keys", "going_back", "skip_backup", "without_leased_keys", "from_scratch", "as_copy"])]
+    missing_files: bool,
+
     /// The branch to restore, if the cluster has forked and the declared hosts are empty.
     #[arg(long, value_name = "ID", conflicts_with_all = ["keys", "from_hosts"])]
     branch: Option<BranchId>,
@@ -112,7 +116,7 @@ fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
         .chain(choices.options())
         .chain(filter.options())
         .chain(resume_options.clone())
-        .chain([source.argument()]);
+        .chain([if args.missing_files { "-missing-files".to_owned() } else { source.argument() }]);
     // A restore plan depends on a test restore of the backup, so it cannot be saved.
     let request = ApprovalRequest::new("restore", options, &args.run);
     runtime()?.block_on(async {
@@ -127,6 +131,9 @@ fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
         session.accept_decisions(args.trust.allow_unsigned.then_some(PlanRule::BackupUnproved));
         let begin = if args.from_scratch { Begin::Anew } else { Begin::GoOn };
         let terminal = TerminalFrontend::new(context, &session, Some(&request)).with_resume_options(&resume_options);
+        if args.missing_files {
+            return Ok(Exit::of(&session.restore_missing_files(&terminal).await?));
+        }
         if filter.is_empty() {
             let copy_of = args.as_copy.then(|| args.copy_of.as_ref().unwrap_or(&session.cluster.name).clone());
             let request = RestoreRequest { source, begin, choices, omits_leased_keys, copy_of };

@@ -71,7 +71,7 @@ impl Driver<'_> {
     async fn silent_members(&mut self, stop: &StopSignal) -> BTreeMap<MemberName, String> {
         let plan = self.performer.plan;
         // An installation starts no member.
-        if plan.kind == Kind::Install {
+        if matches!(plan.kind, Kind::Install | Kind::InstallMissing) {
             return BTreeMap::new();
         }
         let only_reads = plan.kind().only_reads();
@@ -88,7 +88,7 @@ impl Driver<'_> {
                 let is_absent = plan.declared.absent.iter().any(|absent| absent.name == member);
                 // A backup is not expected to start members that were already down.
                 let counts = !is_absent && (!only_reads || plan.leaves_running(&member));
-                if let Some(why) = observed.why().filter(|_| counts) {
+                if counts && let Some(why) = observed.why() {
                     silent.insert(member, why.to_owned());
                 }
             }

@@ -7,6 +7,7 @@ use crate::backup::{Assembled, BackupFile, ExamineBy, ExaminedV3, v2_compare};
 use crate::erased::join_all;
 use crate::etcd::snapshot::read_trailer;
 use crate::etcd::{Consistency, EtcdAdmin, EtcdError, KeyDigest};
+use crate::execute::effects::member::with_fatal_message;
 use crate::execute::effects::take_backup::EarlyBackup;
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::interfaces::environment::OpenBackup;
@@ -18,7 +19,9 @@ use crate::knowledge::RestoreMeans;
 use crate::plan::base::layout;
 use crate::plan::model::{Plan, RestoreAction, RestoreMember, RestoreSource, Step};
 use crate::plan::preconditions::data_swap::offer_of_undo;
+use crate::runtime::TrialOutcome;
 use crate::runtime::{Identity, RestoreFrom, RestoreRequest, Site, StagedRestore};
+use crate::site::Trial;
 use crate::spec::model::Verify;
 use crate::units::{Bytes, MemberName, Revision, fix, quorate};
 
@@ -50,6 +53,9 @@ pub async fn stage_all(performer: &mut Performer<'_>, step: &Step, action: &Rest
             backup = &mut backup => (staging.await?, backup),
         }
     };
+    if let Some(failure) = staged.failed_trial {
+        return Ok(failure);
+    }
     performer.early_backup = backup;
     performer.has_carried = staged.has_carried;
     performer.bumped_to = staged.bumped_to;
@@ -62,6 +68,7 @@ struct Staged {
     has_carried: bool,
     bumped_to: Option<Revision>,
     test_restored: Option<ExaminedV3>,
+    failed_trial: Option<EffectResult>,
     detail: Detail,
 }
 
@@ -87,10 +94,10 @@ async fn carry_and_stage(
     let bumped_to = bump.as_ref().map(|bump| bump.target);
     let bump_revision = bump.map(|bump| bump.argument);
     let stager = Stager { performer, step, action, restore, set: set.as_deref(), peers: &peers, bump_revision };
-    let each = action
-        .members
-        .iter()
-        .map(async |(name, member)| Ok::<_, ExecuteError>((name, stager.stage(name, member).await?)));
+    let each = action.members.iter().map(async |(name, member)| {
+        let staged = stager.stage(name, member).await?;
+        Ok::<_, ExecuteError>((name, staged, stager.try_start(name, member).await?))
+    });
     let (all_staged, tested) = tokio::join!(join_all(each), stager.test_restore(has_carried));
     if tested.is_err() || all_staged.iter().any(Result::is_err) {
         // Damage explains any other error.
@@ -99,8 +106,10 @@ async fn carry_and_stage(
     let test_restored = tested?;
     let mut size = 0;
     let mut already = 0;
+    let mut failed_trial = None;
     for staged in all_staged {
-        let (name, staged) = staged?;
+        let (name, staged, failure) = staged?;
+        failed_trial = failed_trial.or(failure);
         if !staged.left.is_empty() {
             performer.notice(format!(
                 "{name}: {} in its data directory is large, so it stays with the data that is moved aside",
@@ -110,7 +119,13 @@ async fn carry_and_stage(
         size += staged.size.0;
         already += u32::from(staged.already);
     }
-    Ok(Staged { has_carried, bumped_to, test_restored, detail: Detail::DataReady { size: Bytes(size), already } })
+    Ok(Staged {
+        has_carried,
+        bumped_to,
+        test_restored,
+        failed_trial,
+        detail: Detail::DataReady { size: Bytes(size), already },
+    })
 }
 
 /// The plan's test restore says nothing about a snapshot that the run has edited.
@@ -153,6 +168,21 @@ impl Stager<'_> {
         (self.performer.events)(Event::slow_operation(self.step.id, "test restore", None));
         let by = ExamineBy::Hash { bump: self.bump_revision };
         Ok(self.performer.world.backups.examine(&self.action.backup, by).await?.v3)
+    }
+
+    /// Returns a failure if the member exits on a copy of its staged data. One that is only slow, or cannot be kept away from its
+    /// peers, proves nothing against a restore that may be urgent.
+    async fn try_start(&self, name: &MemberName, member: &RestoreMember) -> Result<Option<EffectResult>, ExecuteError> {
+        let Some(trial) = &member.trial else { return Ok(None) };
+        let world = self.performer.world;
+        let trial = Trial { staged_by: Some(restore_id(self.performer, self.action).to_owned()), ..trial.clone() };
+        let timeout = world.cluster.rollout.ready_timeout.duration();
+        let TrialOutcome::Exited { log } = world.member(name)?.runtime.try_start(&trial, timeout).await? else {
+            return Ok(None);
+        };
+        let reason = with_fatal_message(format!("{name} exits in a trial start on the restored data"), &log);
+        let todo = vec![fix!("fix that on the host of {name}; no member was stopped, and no data was replaced")];
+        Ok(Some(EffectResult::failure(reason, log, todo, None)))
     }
 
     async fn stage(&self, name: &MemberName, member: &RestoreMember) -> Result<StagedRestore, ExecuteError> {

@@ -20,7 +20,7 @@ use crate::journal::Detail;
 use crate::knowledge::Feature;
 use crate::observe::declared_login;
 use crate::plan::base::layout;
-use crate::plan::model::{BackupAction, InstallAction, Kind, Plan, RestoreAction};
+use crate::plan::model::{BackupAction, FileSource, InstallAction, Kind, Plan, RestoreAction};
 use crate::runtime::installation::MemberInstallation;
 use crate::spec::model::Verify;
 use crate::state::second_backup_id;
@@ -35,6 +35,13 @@ impl Backups for World {
         let name = &action.member;
         let member = self.member(name)?;
         let installation = MemberInstallation::on(&member.host, &self.cluster, name);
+        if let Some(missing) = &action.missing {
+            let recorded = self.installations.get(name).map_or(&[][..], |setup| &setup.files);
+            let recorded = recorded
+                .iter()
+                .filter(|file| missing.source == FileSource::Backup && action.files.contains(&file.path));
+            return Ok(installation.add_missing(missing, recorded.cloned().collect(), run).await?);
+        }
         if let Some(facts) = &member.facts {
             installation.remove_container(facts).await?;
         }

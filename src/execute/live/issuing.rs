@@ -145,7 +145,8 @@ impl World {
                 continue;
             }
             let key_path = wanted.files.get(key_option).cloned();
-            let (certificate, key, key_path) = match (self.read_certificate(name, path).await?, key_path) {
+            let existing = if wanted.has_new_keys { None } else { self.read_certificate(name, path).await? };
+            let (certificate, key, key_path) = match (existing, key_path) {
                 (Some(old), _) if wanted.extends && !old.is_signed_by(&authority.certificate) => {
                     return Err(failure(
                         name,
@@ -218,6 +219,7 @@ impl World {
             peer_name: first_value(action, "peer-cert-allowed-cn").map(str::to_owned),
             user: action.user.clone(),
             extends: false,
+            has_new_keys: false,
         }
     }
 

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::CertificateFacts;
+use crate::facts::missing_parts::MissingPart;
 use crate::facts::profile::Profile;
 use crate::knowledge::{OsError, Stall};
 use crate::pki::Certificate;
@@ -20,6 +21,12 @@ pub(crate) struct Vitals {
     pub stale_sources: Vec<String>,
     /// The account that the member's unit runs it as, if not root.
     pub account: Option<String>,
+    /// systemd makes that account at each start.
+    pub has_dynamic_account: bool,
+    /// The host no longer has that account, even if the member still runs.
+    pub is_account_missing: bool,
+    /// Only looked up for a member that does not run.
+    pub missing_parts: Vec<MissingPart>,
     /// How long systemd waits for the member's unit to become ready, if not forever.
     pub start_timeout: Option<Span>,
     /// Its database may list a member as a learner. Only looked up before a version that reads the members from there.

@@ -4,11 +4,11 @@ use super::repair::{self, Repair};
 use super::{CauseKind, DiagnosisInput, access, comparison, culprit, silence};
 use crate::facts::inventory::{FailureKind, HostFacts, ListedMember, MemberFacts};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
-use crate::health::binary;
 use crate::health::capacity::is_disk_full;
 use crate::health::traces::{conflicts, missed_data_dir};
+use crate::health::{binary, missing_parts};
 use crate::knowledge::{Crash, Errno};
-use crate::units::MemberName;
+use crate::units::{MemberName, listed};
 
 pub(super) struct MemberFault<'a> {
     pub member: &'a MemberName,
@@ -63,6 +63,12 @@ pub(super) fn of<'a>(
 ) -> Option<MemberFault<'a>> {
     let name = &member.view.name;
     let is_unlisted = matches!(listing, Listing::Absent);
+    let missing = missing_parts::of(input.inventory, survey, member);
+    if !missing.is_empty() && member.view.has_data() && !is_unlisted {
+        let evidence = Some(format!("it lacks {}", listed(missing.iter().map(ToString::to_string))));
+        let kind = CauseKind::PartsMissing;
+        return Some(MemberFault { member: name, kind, outlook: Outlook::Startable, evidence, repair: None });
+    }
     let (kind, evidence) = match member.status {
         MemberState::HostUnknown { why } => match access::sign_of_life(survey, member) {
             Some(sign) => (CauseKind::HostInaccessible, Some(format!("{sign}; {why}"))),
@@ -76,6 +82,7 @@ pub(super) fn of<'a>(
         }
         MemberState::Serving { .. } => return None,
         MemberState::Silent { kind, .. } if !kind.is_unresponsive() => return None,
+        MemberState::Absent { .. } if !missing.is_empty() && !member.view.has_data() => without_data(member, listing),
         MemberState::Absent { host } if host.unprivileged || !conflicts(input.cluster, host).is_empty() => return None,
         MemberState::NeverStarted { facts } | MemberState::Stopped { facts } | MemberState::Silent { facts, .. }
             if let Some(wanted) = missed_data_dir(input.cluster, member) =>
@@ -95,7 +102,10 @@ pub(super) fn of<'a>(
         }
     };
     let (kind, repair) = refine(input, survey, member, kind, evidence.as_deref().unwrap_or_default());
-    if let Some(fault) = super::runner::fault(member, kind) {
+    // systemd also refuses a unit whose environment file is gone.
+    if missing.is_empty()
+        && let Some(fault) = super::runner::fault(member, kind)
+    {
         return Some(fault);
     }
     let elsewhere = super::identity::entry_elsewhere(input, survey, name);

@@ -49,6 +49,9 @@ pub(super) fn causes<'a>(input: &DiagnosisInput<'_>, survey: &'a Survey<'a>, is_
     let (first, last): (Vec<_>, Vec<_>) =
         by_kind.values().partition(|group| group[0].kind < CauseKind::HostUnreachable);
     let mut causes: Vec<Cause> = first.into_iter().map(|group| outage.of_members(group)).collect();
+    for cause in causes.iter_mut().filter(|cause| cause.kind == CauseKind::PartsMissing) {
+        cause.cures = super::missing_parts::cures(input, survey, &cause.members);
+    }
     causes.extend(outage.strays.iter().map(|stray| outage.of_stray(stray)));
     causes.extend(last.into_iter().map(|group| outage.of_members(group)));
     if causes.is_empty() && !is_partitioned {

@@ -8,6 +8,7 @@ pub(crate) mod going_back;
 pub(super) mod kubeadm;
 pub(crate) mod maintenance;
 pub(crate) mod membership;
+pub(crate) mod missing_parts;
 pub mod readd;
 pub(super) mod stopped;
 pub(super) mod tools;

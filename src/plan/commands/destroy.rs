@@ -273,6 +273,7 @@ fn removal_step(member: &SurveyedMember<'_>) -> Step {
         reissued: Vec::new(),
         restore_arguments: Vec::new(),
         removes: true,
+        missing: None,
     };
     Step::new(
         Action::InstallMember(action),

@@ -53,9 +53,13 @@ impl RunEffect {
         };
         match plan.kind {
             Kind::Restart | Kind::Reboot | Kind::Defrag | Kind::Certificates | Kind::Urls => Self::Start,
-            Kind::Backup | Kind::NothingToDo | Kind::RestoreKeys | Kind::Auth | Kind::Tools | Kind::Install => {
-                Self::Nothing
-            }
+            Kind::Backup
+            | Kind::NothingToDo
+            | Kind::RestoreKeys
+            | Kind::Auth
+            | Kind::Tools
+            | Kind::Install
+            | Kind::InstallMissing => Self::Nothing,
             // The canceled replacement had not changed anything yet.
             _ if plan.steps().all(|step| matches!(step.action, Action::EndReplacement { gives_up: Some(_), .. })) => {
                 Self::Nothing

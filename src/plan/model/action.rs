@@ -421,4 +421,7 @@ pub struct InstallAction {
     /// The step removes what was installed for a copy instead.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) removes: bool,
+    /// Set if the host is not empty, and gets only these parts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) missing: Option<Box<super::MissingParts>>,
 }

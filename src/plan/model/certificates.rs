@@ -58,4 +58,7 @@ pub struct Certification {
     pub(crate) user: Option<String>,
     /// The certificates are in use, and only get more names.
     pub(crate) extends: bool,
+    /// A key may be lost, so the certificates are issued from scratch even if the host has them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_new_keys: bool,
 }

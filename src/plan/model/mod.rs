@@ -13,6 +13,7 @@ mod kind;
 mod maintenance;
 mod member;
 mod membership;
+mod missing_parts;
 mod problems;
 mod rehearsal;
 mod restore;
@@ -40,6 +41,7 @@ pub use kind::Kind;
 pub(crate) use maintenance::{ClientUrlChange, DefragAction, HookCall, Neighbor, Reboot, StopConditions};
 pub use member::{HandOver, MemberAction, Operation, Role};
 pub use membership::{Joining, MembershipAction, MembershipChange, MembershipOperation, Retirement, Suspension};
+pub(crate) use missing_parts::{FileSource, MissingParts};
 pub use problems::{Note, Refusal};
 pub(crate) use rehearsal::{FailedPhase, PhaseKind, RehearsalVerdict, Unrehearsed};
 pub use restore::{Proof, RestoreAction, RestoreChoices, RestoreMember, RestoreSource, SavedV2, SavedV3, SnapshotFile};
@@ -416,10 +418,9 @@ impl Plan {
             return vec!["maintain".to_owned()];
         }
         let copy_options = self.copy.as_ref().map(|copy| copy.options(&self.cluster)).unwrap_or_default();
-        if let Some(Action::InstallMember(action)) = self.steps().last().map(|step| &step.action)
-            && !action.removes
-        {
-            let command = vec![self.kind.command().to_owned()];
+        let installation = self.installations().last().filter(|action| !action.restore_arguments.is_empty());
+        if let Some(action) = installation {
+            let command = vec![Kind::Restore.command().to_owned()];
             return [command, self.accept_options(), copy_options, action.restore_arguments.clone()].concat();
         }
         let backup = self.restored_from().map(|backup| {
@@ -453,6 +454,19 @@ impl Plan {
             .chain(self.recovers_from().map(|name| format!("-from={name}")))
             .chain(self.lost_members().map(|name| format!("-lost={name}")))
             .collect()
+    }
+
+    fn installations(&self) -> impl Iterator<Item = &InstallAction> {
+        self.steps().filter_map(|step| match &step.action {
+            Action::InstallMember(action) => Some(action),
+            _ => None,
+        })
+    }
+
+    pub(crate) fn installs_recorded_files(&self) -> bool {
+        self.installations()
+            .filter_map(|action| action.missing.as_ref())
+            .any(|missing| missing.source == FileSource::Backup)
     }
 
     pub(crate) fn restored_keys(&self) -> Option<&KeyRestore> {

@@ -168,6 +168,9 @@ pub struct RestoreMember {
     pub data_dir: String,
     pub wal_dir: Option<String>,
     pub peer_urls: Vec<String>,
-    /// The owner of the restored data, if the member has no data directory yet.
+    /// The member's account. It owns the restored data, unless it can write to the data directory that exists.
     pub user: Option<String>,
+    /// The trial start on the staged data, for a member that does not show that it can run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trial: Option<crate::site::Trial>,
 }

@@ -171,7 +171,7 @@ macro_rules! plan_kinds {
 
 plan_kinds! {
     Restart, Defrag, NothingToDo, Create, Upgrade, Downgrade, Backup, Rollback, Restore, Destroy, Certificates, Membership, Recover,
-    RestoreKeys, Urls, Auth, Tools, Reboot, Install;
+    RestoreKeys, Urls, Auth, Tools, Reboot, Install, InstallMissing;
     MoveData = Upgrade about Data,
     NotifyClients = Tools about Clients,
     EditKubeadmConfig = Tools about Kubeadm

@@ -13,6 +13,7 @@ mod first_member;
 mod hosts;
 mod kubeadm;
 mod large;
+mod lost_parts;
 mod maintenance;
 mod membership;
 mod membership_changes;

@@ -276,7 +276,7 @@ pub(crate) fn logged(revision: u64) -> KnownBackup {
     }
 }
 
-fn with_store(mut situation: Situation, backups: Result<Vec<KnownBackup>, Problem>) -> Situation {
+pub(super) fn with_store(mut situation: Situation, backups: Result<Vec<KnownBackup>, Problem>) -> Situation {
     situation.inventory.identity = Some(Box::new(Identification {
         record: None,
         identity: IdentityVerdict::Own,

@@ -1,17 +1,18 @@
-# Creates a systemd member. Arguments: UNIT UNIT-FILE UNIT-TEXT USER DATA BIN-DIR (/PATH TEXT)... (NAME SOURCE)...
+# Creates a systemd member. Arguments: UNIT UNIT-FILE UNIT-TEXT USER DATA WAL BIN-DIR (/PATH TEXT)... (NAME SOURCE)...
 #
 # Each PATH is a drop-in or configuration file. One that exists with other content is moved aside.
 #
 # An existing unit or binary is never changed, unless an earlier attempt left it: it matches what would be written, or has the
 # same cluster token.
 main() {
-    unit=$1 file=$2 text=$3 user=$4 data=$5 bin=$6
-    shift 6
+    unit=$1 file=$2 text=$3 user=$4 data=$5 wal=$6 bin=$7
+    shift 7
     command -v systemctl >/dev/null 2>&1 || refuse missing 'systemctl is not installed'
     refuse_existing "$@"
     make_user
     remove_outdated_drop_ins
     must "creating $bin" make_dir "$bin"
+    make_wal_parent "$user" "$data" "$wal"
     must "creating $data" make_dir "$data" 700
     must "giving $data to $user" set_access "$data" "700=$user:"
     while [ $# -ge 2 ]; do

@@ -1,10 +1,13 @@
 # Installs a staged etcd at a member's path, and its tools beside it. Files that exist stay. Arguments: RELEASE-DIR BINARY LIST.
+#
+# Without a LIST, the member exists, and gets only its binary.
 main() {
     list=$3
     if is_in_use "$2" && [ "$(version_of "$2")" != "$(version_of "$1/etcd")" ]; then
         refuse exists "another etcd runs $2, which has another version"
     fi
     install_if_missing "$1/etcd" "$2"
+    [ -n "$list" ] || finish ok
     for tool in etcdctl etcdutl; do
         [ ! -f "$1/$tool" ] || install_if_missing "$1/$tool" "${2%/*}/$tool"
     done

@@ -324,6 +324,14 @@ give_to() ( # ACCOUNT PATH
     pin 7 "$2" && chown -- "$1:$(id -g -- "$1")" "$pinned"
 )
 
+# etcd builds a new WAL beside its directory, so the account needs the one above. One that exists stays as it is.
+make_wal_parent() { # ACCOUNT DATA WAL
+    case $3 in '' | "$2"/*) return 0 ;; esac
+    [ ! -d "${3%/*}/" ] || return 0
+    must "creating ${3%/*}" make_dir "${3%/*}"
+    case $1 in *[!0-9]*) must "giving ${3%/*} to $1" give_to "$1" "${3%/*}" ;; esac
+}
+
 # Sets $free (in KB) and $file_system for the file system that contains a path.
 read_free_space() {
     free=$(stat -f -c '%a %S %T' -- "$1" 2>/dev/null) || free='0 0 unknown'

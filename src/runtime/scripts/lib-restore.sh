@@ -19,7 +19,7 @@ find_work_dir() { # DATA ID
 }
 
 # Stages the working directory's `data` as UNIT.quorate-in-ID. It gets the owner, mode and label of the data that it
-# will replace, or is owned by USER. The data directory is moved last, so its presence means that staging is complete.
+# will replace, unless there is none that USER can write. The data directory is moved last, so its presence means that staging is complete.
 stage() { # WAL ID USER
     [ -d "$work/data/member/snap" ] || refuse failed "$work_dir/data has no member/snap directory"
     [ -d "$work/data/member/wal" ] || refuse failed "$work_dir/data has no member/wal directory"
@@ -56,11 +56,12 @@ stage_wal() { # ID USER
 adopt_access() { # DIR REFERENCE USER
     mode=700
     owner=
-    if [ -d "$2" ]; then
+    if [ -d "$2" ] && { [ -z "$3" ] || is_writable_by "$3" "$2"; }; then
         owner=$(stat -c %u:%g -- "$2")
         mode=$(stat -c %a -- "$2")
     elif [ -n "$3" ]; then
-        owner=$3:
+        # A number may have no account, and so no group.
+        case $3 in *[!0-9]*) owner=$3: ;; *) owner=$3 ;; esac
     elif [ -d "$real" ]; then
         # A new WAL directory gets the owner of the data directory.
         owner=$(stat -c %u:%g -- "$real")

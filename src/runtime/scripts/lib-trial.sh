@@ -17,11 +17,32 @@ open_trial() { # DATA WAL COPY ACCOUNT [FILL]
         *)
             # This refuses a WAL directory that could not be moved aside.
             [ "$3" = yes ] || [ ! -d "${2%/*}/" ] || unit_of_wal "$2"
-            trial_wal=$2.quorate-trial-$nonce
+            # The real start creates a parent that is missing.
+            if [ -d "${2%/*}/" ]; then trial_wal=$2.quorate-trial-$nonce; else trial_wal=$trial/wal; fi
             ;;
     esac
     remove_trials "$real" "$real/member" ${2:+"$2"}
     output=$("${5:-make_trial_dir}" "$@" 2>&1) || {
+        close_trial
+        refuse_failed "preparing $trial" "$output"
+    }
+}
+
+# Like open_trial, with a copy of what a restore has staged. The copy keeps its owner and mode, and goes next to it.
+open_staged_trial() { # DATA WAL ID
+    trap '' HUP INT PIPE TERM
+    data_dir "$1"
+    locate_wal "$2"
+    staged_wal=${unit:+$unit.quorate-in-$3}
+    unit_of_data
+    staged=$unit.quorate-in-$3
+    wal_in_staged=${wal_inside:-member/wal} staged_member=$staged/member
+    [ -z "$inner" ] || wal_in_staged=${wal_in_staged#member/} staged_member=$staged
+    trial=$unit.quorate-restoring-$3.quorate-trial-$nonce
+    trial_wal=${2:+$trial/wal}
+    output=$({ make_dir "$trial" "$staged" && make_dir "$trial/member" "$staged_member" &&
+        copy_tree "$staged_member/snap" "$trial/member/snap" &&
+        copy_tree "${staged_wal:-$staged/$wal_in_staged}" "${trial_wal:-$trial/member/wal}"; } 2>&1) || {
         close_trial
         refuse_failed "preparing $trial" "$output"
     }

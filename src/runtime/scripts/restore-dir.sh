@@ -3,6 +3,9 @@
 # Removes leftovers of earlier restores that no marker file refers to. Does not affect a running member.
 main() {
     data=$1 wal=$2 id=$3 need=$4 user=$5
+    case $user in *[!0-9]*) id -u -- "$user" >/dev/null 2>&1 || refuse missing "the user $user does not exist" ;; esac
+    make_wal_parent "$user" "$data" "$wal"
+    must "creating ${data%/*}" make_dir "${data%/*}"
     data_dir "$data"
     locate_wal "$wal"
     [ -z "$unit" ] || clear_leftovers
@@ -11,9 +14,6 @@ main() {
     if [ -d "$unit.quorate-in-$id" ]; then
         emit state already
         finish ok
-    fi
-    if [ ! -d "$real" ] && [ -n "$user" ]; then
-        id -u -- "$user" >/dev/null 2>&1 || refuse missing "the user $user does not exist"
     fi
     clear_leftovers
     free=$(df -Pk -- "${unit%/*}/" | awk 'NR == 2 { print $4 + 0 }')

@@ -15,7 +15,7 @@ main() {
         trap '' HUP INT PIPE TERM
         unit_props "$unit"
         once_command "$unit" "$4"
-        [ "$until" != joined ] || make_data_dir "$6"
+        [ "$until" != joined ] || make_data_dir "$6" "$7"
         write_drop_in
     elif has_joining_drop_in "$unit"; then
         unit_props "$unit"
@@ -92,8 +92,9 @@ print_own_command() {
 }
 
 # An account other than root usually cannot create its data directory, or write to a new disk that is mounted there.
-make_data_dir() { # DATA
+make_data_dir() { # DATA WAL
     find_account "$unit"
+    make_wal_parent "$account" "$1" "$2"
     [ -n "$account" ] && [ ! -d "$1/member" ] && ! is_writable_by "$account" "$1" || return 0
     must_resolve "$1"
     real=$resolved_path

@@ -20,9 +20,16 @@ main() {
     if [ -n "$wal_disk" ]; then replace_wal_files; elif [ -n "$unit" ]; then replace; fi
     unit_of_data
     replace
+    [ -z "$inner" ] || open_mount_point
     emit aside "$aside"
     emit replaced "$replaced"
     finish ok
+}
+
+# A new file system belongs to root, and etcd must be able to write to its data directory.
+open_mount_point() {
+    owner=$(stat -c %U -- "$unit") && [ "$owner" != root ] && id -u -- "$owner" >/dev/null 2>&1 && is_privileged || return 0
+    is_writable_by "$owner" "$real" || must "giving $real to $owner" give_to "$owner" "$real"
 }
 
 # Checks that a directory is either staged or already replaced. Both must pass before anything is moved.

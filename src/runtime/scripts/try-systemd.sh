@@ -1,4 +1,6 @@
-# Makes a trial start of a unit's etcd. Arguments: DATA WAL COPY SECONDS LINES UNIT WORDS.
+# Makes a trial start of a unit's etcd. Arguments: DATA WAL COPY SECONDS LINES UNIT WORDS ID.
+#
+# With an ID, the copy is of the data that this restore has staged.
 #
 # It runs in a temporary unit with the member's account, environment, limits and sandbox. That has none of the member's other
 # commands and no dependencies, because those act on the real member. A new unit needs no reload.
@@ -11,7 +13,7 @@ main() {
     # The empty values are overridden below, once the directories are known.
     once_command "$service" "$7 \\$nl\"--data-dir=\"${2:+ \"--wal-dir=\"}"
     find_account "$service"
-    open_trial "$1" "$2" "$copies" "$account"
+    if [ -n "$8" ]; then open_staged_trial "$1" "$2" "$8"; else open_trial "$1" "$2" "$copies" "$account"; fi
     # The instance stays the same, for the specifiers that depend on it.
     case $service in *@*) name=quorate-trial-$nonce@${service#*@} ;; *) name=quorate-trial-$nonce.service ;; esac
     output=$(stage_file "/run/systemd/system/$name" 600 trial_unit 2>&1) || {

@@ -1,12 +1,14 @@
 # Writes the files of a member that a backup has recorded. Arguments: RUN DATA ACCOUNT LIST.
 #
 # Standard input has a line KIND|MODE|OWNER|GROUP|BASE64|PATH for each, and then `end`. A file with other content is moved aside.
+# Without a LIST, the member exists, and gets only the files that it lacks.
 main() {
     run=$1 data=$2 list=$4
     case $input in end | *"${nl}end") ;; *) refuse failed 'the files arrived incomplete' ;; esac
-    [ ! -d "$data/member" ] || refuse exists "$data already contains a member's data"
+    [ -z "$list" ] || [ ! -d "$data/member" ] || refuse exists "$data already contains a member's data"
     make_account "$3"
     while IFS='|' read -r kind mode owner group content path && [ "$kind" != end ]; do
+        [ -n "$list" ] || [ ! -e "$path" ] || continue
         make_account "$owner"
         access=$mode
         ! is_root || access=$mode=$owner:$group

@@ -94,7 +94,7 @@ impl MemberRuntime for SystemdMember<'_> {
 
     fn try_start<'a>(&'a self, trial: &'a Trial, timeout: Duration) -> HostCall<'a, TrialOutcome> {
         Box::pin(async move {
-            let own = [self.unit, &quote_for_unit(&trial.arguments)];
+            let own = [self.unit, &quote_for_unit(&trial.arguments), trial.staged_by.as_deref().unwrap_or_default()];
             trial.run((self.host, self.site), scripts::TRY_SYSTEMD, (&own, &[]), timeout).await
         })
     }
@@ -121,11 +121,12 @@ impl MemberRuntime for SystemdMember<'_> {
             let staged = PROGRAMS.map(|program| staged_path(&store, &spec.version, program));
             // The plan's description decides what is written, not what was observed.
             let unit = systemd.unit.as_str();
-            let data_dir = spec.locate()?.data_dir;
+            let Site { data_dir, wal_dir, .. } = spec.locate()?;
+            let wal_dir = wal_dir.unwrap_or_default();
             let text = templates.render(spec)?;
             let file = format!("{UNIT_DIR}/{unit}");
             let bin_dir = check_path("binary directory", &systemd.bin_dir)?;
-            let mut args = vec![unit, &file, text.trim_end(), check_user(systemd)?, &data_dir, &bin_dir];
+            let mut args = vec![unit, &file, text.trim_end(), check_user(systemd)?, &data_dir, &wal_dir, &bin_dir];
             for file in spec.copied.iter().flat_map(|copied| &copied.files) {
                 check_path("copied file", &file.path)?;
                 args.extend([file.path.as_str(), file.text.trim_end()]);

@@ -1,20 +1,31 @@
 //! The path of every change to a cluster: plan, approve, execute.
 
+use std::ops::ControlFlow;
+
 use super::frontend::{ApplyError, ApplyProgress, Approval, Completed, Frontend};
 use super::upgrade_path::stop_at;
 use crate::execute::StopSignal;
 use crate::journal::Ending;
+use crate::plan::changes::missing_parts;
 use crate::plan::model::{Kind, Plan};
 use crate::plan::steps::hooks;
 use crate::session::base::context::{Events, Session};
+use crate::session::base::error::SessionError;
 use crate::session::observation::observe::Live;
 use crate::session::planning::plan::Planned;
 use crate::units::MemberName;
 
+/// Each part may hide others: the unit names the options, and those name the certificates. One more round finds nothing left.
+const MAX_INSTALLATIONS: usize = 4;
+
 impl Session {
     /// Plans what the spec declares, asks for approval once, and executes the plan and its later rungs.
     pub(crate) async fn apply<F: Frontend>(&self, replace: &[MemberName], frontend: &F) -> Result<Ending, F::Error> {
-        let mut planned = frontend.show_planning(async |events| self.plan_apply(replace, events).await).await?;
+        let plan = async || frontend.show_planning(async |events| self.plan_apply(replace, events).await).await;
+        let mut planned = match self.install_missing_parts(plan, frontend).await? {
+            ControlFlow::Continue(planned) => planned,
+            ControlFlow::Break(ending) => return Ok(ending),
+        };
         stop_at(&mut planned.plan, self.until)?;
         frontend.show_planning(async |_| self.attach_rehearsal(&mut planned.plan)).await?;
         self.record_accepted(&mut planned.plan);
@@ -39,6 +50,25 @@ impl Session {
         }
         self.obtain_approval(&planned, frontend).await?;
         self.apply_approved(planned, frontend).await
+    }
+
+    /// Executes the plans that only install missing parts, each after its own approval, and returns the first other one.
+    pub(in crate::session) async fn install_missing_parts<F: Frontend>(
+        &self,
+        plan: impl AsyncFn() -> Result<Planned, F::Error>,
+        frontend: &F,
+    ) -> Result<ControlFlow<Ending, Planned>, F::Error> {
+        for _ in 0..MAX_INSTALLATIONS {
+            let planned = plan().await?;
+            if planned.plan.kind != Kind::InstallMissing || planned.plan.is_empty() {
+                return Ok(ControlFlow::Continue(planned));
+            }
+            let ending = Box::pin(self.apply_once(planned, frontend)).await?;
+            if ending != Ending::Succeeded || frontend.is_dry_run() {
+                return Ok(ControlFlow::Break(ending));
+            }
+        }
+        frontend.show_planning(async |_| Err(SessionError::Refused(missing_parts::removed_again()))).await
     }
 
     /// Asks for approval of a plan that has no later rungs, such as a restart or a rollback, and executes it.

@@ -19,6 +19,7 @@ use crate::observe::addresses::following;
 use crate::observe::{Purpose, following_data, redirected};
 use crate::plan::changes::going_back::after_data_swap;
 use crate::plan::changes::membership::unlisted::with_sources;
+use crate::plan::model::Kind;
 use crate::plan::model::{Action, Plan, StageSubject, StepId};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
@@ -155,7 +156,11 @@ impl Session {
         run: impl Future<Output = Result<Ending, ExecuteError>>,
     ) -> Result<(Ending, Option<Inventory>), ExecuteError> {
         // Only a person can accept what was changed by hand.
-        if plan.kind().is_only_a_client() || (plan.is_unattended && !plan.kind().changes_members()) {
+        let leaves_members_down = plan.kind == Kind::InstallMissing;
+        if plan.kind().is_only_a_client()
+            || leaves_members_down
+            || (plan.is_unattended && !plan.kind().changes_members())
+        {
             return Ok((run.await?, None));
         }
         let mut run = std::pin::pin!(run);
@@ -204,7 +209,9 @@ impl Session {
         for declared in &cluster.members {
             let host = live.observation.inventory.member(&declared.name).and_then(|view| view.host.known());
             let etcd = live.observation.inventory.member(&declared.name).and_then(|view| view.etcd.known());
-            if ((plan.kind().recovers() || matches!(plan.subject(), StageSubject::Start | StageSubject::Clients))
+            if ((plan.kind().recovers()
+                || plan.kind == Kind::InstallMissing
+                || matches!(plan.subject(), StageSubject::Start | StageSubject::Clients))
                 && host.is_none())
                 || ((plan.kind().is_only_a_client() || live.observation.inventory.access() == MemberAccess::EtcdApi)
                     && etcd.is_none())
@@ -212,6 +219,9 @@ impl Session {
                 continue;
             }
             let mut member = match self.member_world(live, &declared.name) {
+                Err(_) if plan.kind == Kind::InstallMissing && !plan.members_worked_on().contains(&declared.name) => {
+                    continue;
+                }
                 Err(_) if plan.kind().is_only_a_client() && plan.backup_member().as_ref() != Some(&declared.name) => {
                     continue;
                 }
@@ -334,9 +344,12 @@ impl Session {
         let facts = facts_of(inventory, name);
         let host_facts = inventory.member(name).and_then(|view| view.host.known());
         let process = host_facts.and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
+        let lacks_parts = host_facts.is_some_and(|host| !host.vitals.missing_parts.is_empty());
         let mut client = match client(live, name) {
             // Its certificates are among the files that it is about to get. An installation sends it no request.
-            Err(_) if live.installations.contains_key(name) => Client::new(Endpoint::closed(name.to_string())),
+            Err(_) if live.installations.contains_key(name) || lacks_parts => {
+                Client::new(Endpoint::closed(name.to_string()))
+            }
             // A copy may be removed before it has all its files.
             Err(_)
                 if !inventory.member(name).is_some_and(MemberView::has_data)

@@ -15,6 +15,7 @@ pub(super) mod import_stateful_set;
 pub(crate) mod latest;
 pub(crate) mod maintain;
 pub(super) mod migrate;
+mod missing_parts;
 pub(super) mod neighbors;
 pub(crate) mod prepare_stop;
 pub(super) mod reboot;

@@ -1,6 +1,7 @@
 //! On-demand restores. The backup is opened and test-restored, and the restore is then planned like any other
 //! operation.
 
+use std::ops::ControlFlow;
 use std::path::Path;
 
 use super::copy::Source;
@@ -134,7 +135,10 @@ impl Session {
                 .show_slow_planning(async |events| Box::pin(self.plan_opened(&restore, may_install, events)).await)
                 .await
         };
-        let first = plan(true).await?;
+        let first = match self.install_missing_parts(async || plan(true).await, frontend).await? {
+            ControlFlow::Continue(planned) => planned,
+            ControlFlow::Break(ending) => return Ok(ending),
+        };
         let installs = first.plan.kind == Kind::Install;
         let copy = first.plan.copy.clone();
         let ending = self.apply_once(first, frontend).await?;
@@ -169,6 +173,14 @@ impl Session {
         match restore.source {
             Some(_) => copy::check_hosts(&live.observation.inventory).map_err(SessionError::Refused)?,
             None => Box::pin(self.check_restores_own_cluster(restore, &mut live)).await?,
+        }
+        if may_install && restore.source.is_none() {
+            // Another cluster's data may seed this one, but its files must not.
+            let own_backup = opened.stored().filter(|backup| self.backup_scope().may_own(&backup.manifest));
+            let arguments = request.arguments();
+            if let Some(plan) = Box::pin(self.plan_missing_parts(&mut live, own_backup, &arguments, events)).await? {
+                return Ok(Planned { plan, live });
+            }
         }
         let quota = restore::quota::smallest(&self.cluster, &live.observation.inventory, &self.modules.knowledge);
         let scratch = self.state.scratch_dir()?;

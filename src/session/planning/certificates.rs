@@ -150,7 +150,7 @@ impl Session {
         live: &Live,
     ) -> Result<(), SessionError> {
         // An installation has its certificates already, and may be what brings the CA back.
-        if !live.installations.is_empty() {
+        if !live.installations.is_empty() && !plan.certifies() {
             return Ok(());
         }
         let Some(policy) = self.cluster.certificates.as_ref() else {

@@ -414,6 +414,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 }
                 PlanKind::Rollback => format!("is back at {to}"),
                 PlanKind::Install => "has its members installed. The backup is not restored yet".to_owned(),
+                PlanKind::InstallMissing => "has the missing parts again. No member was started yet".to_owned(),
                 PlanKind::Restore => match &summary.drill {
                     Some(drill) => format!("is a separate copy of {}, at {to}", drill.source),
                     None => format!("is restored, at {to}"),
@@ -471,6 +472,7 @@ pub(in crate::view) fn rollback_hint(summary: &RunSummary) -> Fix {
             fix!("apply the previous spec")
         }
         (PlanKind::Tools, _) => fix!("each replaced tool is kept beside the new one, as .NAME.quorate-previous"),
+        (PlanKind::InstallMissing, _) => fix!("nothing was replaced, so there is nothing to roll back"),
         (PlanKind::Auth, _) => fix!("declare the previous users and roles, and apply"),
         (PlanKind::Certificates, _) => {
             fix!("declare the previous CA as ca_cert, keep the new one in trust, and apply")

@@ -162,6 +162,7 @@ impl RunRecord {
             (Some(Kind::Tools), _) => "update of tools or clients".to_owned(),
             (Some(Kind::Auth), _) => "change of users".to_owned(),
             (Some(Kind::RestoreKeys), _) => "restore of keys".to_owned(),
+            (Some(Kind::InstallMissing), _) => "installation of missing parts".to_owned(),
             (Some(Kind::Backup), _) => "backup".to_owned(),
             (Some(Kind::Membership), _) => format!("membership change at {to}"),
             (Some(Kind::Recover), _) => format!("recovery at {to}"),

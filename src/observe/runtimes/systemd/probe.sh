@@ -64,7 +64,7 @@ report_unit() {
     command -v systemctl >/dev/null 2>&1 || return 0
     show=$(systemctl show --no-pager -p Id -p LoadState -p ActiveState -p SubState -p UnitFileState -p MainPID \
         -p NeedDaemonReload -p Type -p Restart -p FragmentPath -p DropInPaths -p TimeoutStartUSec -p TimeoutStopUSec -p User \
-        -p ControlGroup -p Group -p SupplementaryGroups -p RequiredBy -p BoundBy -p ConsistsOf \
+        -p DynamicUser -p ControlGroup -p Group -p SupplementaryGroups -p RequiredBy -p BoundBy -p ConsistsOf \
         -p RuntimeDirectory -p StateDirectory -p CacheDirectory -p LogsDirectory -p ConfigurationDirectory \
         -p WorkingDirectory -p ExecStart -p EnvironmentFiles -p Environment -- "$name" 2>/dev/null)
     [ -n "$show" ] || return 0
@@ -100,7 +100,7 @@ report_unit() {
             Id=* | LoadState=* | ActiveState=* | SubState=* | UnitFileState=* | MainPID=* | NeedDaemonReload=* | Type=* | Restart=* | \
                 FragmentPath=* | DropInPaths=* | Timeout*USec=* | User=* | Group=* | SupplementaryGroups=* | WorkingDirectory=* | \
                 RuntimeDirectory=?* | StateDirectory=?* | CacheDirectory=?* | LogsDirectory=?* | ConfigurationDirectory=?* | \
-                ExecStart=* | EnvironmentFile*=*) unit_state=$unit_state$line$nl ;;
+                DynamicUser=yes | ExecStart=* | EnvironmentFile*=*) unit_state=$unit_state$line$nl ;;
             *) continue ;;
         esac
         case $line in
@@ -149,6 +149,11 @@ report_unit() {
     [ -z "$direct_dependents" ] || find_dependents "$direct_dependents"
     [ -z "$files" ] || find_unread_drop_ins
     case $exec_words in *%*) find_specifiers ;; esac
+    # A number needs no account.
+    case $account in
+        root | *%*) ;;
+        *[!0-9]*) id -u -- "$account" >/dev/null 2>&1 || unit_state=${unit_state}AccountMissing=yes$nl ;;
+    esac
     emit_text unit "$unit_state"
     unit_files=$files
     for file in $files; do

@@ -239,6 +239,7 @@ impl<'a> Edit<'a> {
                 .map(str::to_owned),
             user: cluster.runtime.has_dedicated_hosts().then(|| user.clone()),
             extends: false,
+            has_new_keys: false,
         }))
     }
 

@@ -17,10 +17,13 @@ use crate::plan::base::draft::Projected;
 use crate::plan::base::input::Input;
 use crate::plan::base::managed_files;
 use crate::plan::changes::membership::{History, Replacements};
+use crate::plan::changes::missing_parts::{self, PartsRequest};
+use crate::plan::changes::stopped;
 use crate::plan::changes::{certificates, urls, versions};
 use crate::plan::model::{ClientUrlChange, Note, Plan, Refusal, StageSubject, Step};
 use crate::plan::preconditions::checks::gateway;
 use crate::plan::preconditions::checks::{min_members, next_options};
+use crate::plan::preconditions::data_swap;
 use crate::plan::preconditions::needs::{Gathered, Lookup, Need, NoPlan, PlanResult};
 use crate::plan::preconditions::provenance;
 use crate::plan::rules::PlanRule;
@@ -45,7 +48,24 @@ pub(crate) struct ApplyRequest<'a> {
 /// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
 pub(crate) fn plan(input: &Input<'_>, request: &ApplyRequest<'_>, gathered: &Gathered) -> PlanResult {
     min_members::check(input.cluster)?;
+    if let Some(plan) = plan_missing_parts(input, request, gathered)? {
+        return Ok(plan);
+    }
     request.past.applied_to(input, plan_and_project(input, request, gathered)?.plan)
+}
+
+/// A `destroy` or a swap of data leaves members incomplete on purpose, and its own command finishes it.
+fn plan_missing_parts(input: &Input<'_>, request: &ApplyRequest<'_>, gathered: &Gathered) -> PlanResult<Option<Plan>> {
+    let present = input.inventory.without_absent(input.cluster);
+    let input = &Input { inventory: &present, ..*input };
+    if request.is_partly_destroyed || data_swap::check(&present).is_err() {
+        return Ok(None);
+    }
+    match missing_parts::decide(input, PartsRequest::Apply { replace: request.replace }, gathered) {
+        // Members that are only stopped must not wait for that.
+        Err(NoPlan::Refused(_)) if stopped::plan(input, request.replace).is_some() => Ok(None),
+        decision => decision,
+    }
 }
 
 /// Like [`plan`]. Also returns the differences that remain after the last stage, as far as they can be foreseen.

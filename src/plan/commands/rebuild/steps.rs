@@ -88,6 +88,7 @@ fn plan(
             reissued: reissues.iter().map(|reissue| reissue.path.clone()).collect(),
             restore_arguments: arguments.to_vec(),
             removes: false,
+            missing: None,
         };
         steps.push(Step::new(
             Action::InstallMember(action),

@@ -7,9 +7,12 @@ use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::url_list::{self, ADVERTISE_PEER};
 use crate::health::address::Locator;
 use crate::health::traces;
+use crate::knowledge::Feature;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::base::layout;
+use crate::plan::changes::membership::joining::instead_of_config_file;
+use crate::plan::changes::membership::trial::Existing;
 use crate::plan::changes::{create, going_back};
 use crate::plan::commands::restore::RestoreInput;
 use crate::plan::model::{BinaryChange, CreateAction, ReleasePin, RestoreMember};
@@ -18,7 +21,10 @@ use crate::plan::preconditions::checks::peer_tls;
 use crate::plan::preconditions::preparation::settings::at_start;
 use crate::plan::rules::PlanRule;
 use crate::settings::after_change;
+use crate::site::Trial;
 use crate::spec::model::TlsMode;
+use crate::spec::model::{Cluster, Verify};
+use crate::units::HIDDEN;
 use crate::units::{MemberName, Problem, is_below};
 
 /// Returns the actions that create the absent members.
@@ -114,11 +120,45 @@ pub(super) fn members(
                 data_dir,
                 wal_dir,
                 peer_urls: peer_urls(&from.input, survey, member),
-                user: if facts.is_none() { cluster.runtime.service_account().map(str::to_owned) } else { None },
+                user: account(cluster, member),
+                trial: trial(&from.input, member),
             },
         );
     }
     members
+}
+
+/// systemd gives a dynamic account its directories at each start.
+fn account(cluster: &Cluster, member: &SurveyedMember<'_>) -> Option<String> {
+    if member.facts().is_none() {
+        return cluster.runtime.service_account().map(str::to_owned);
+    }
+    let vitals = &member.host()?.vitals;
+    if vitals.has_dynamic_account { None } else { vitals.account.clone() }
+}
+
+/// A member that serves has the proof in its process, and its new data gets the owner of the old. A trial is only possible with a
+/// unit that starts etcd directly, and only means something if the binary and the options stay.
+fn trial(input: &Input<'_>, member: &SurveyedMember<'_>) -> Option<Trial> {
+    let Input { cluster, knowledge, .. } = *input;
+    let (host, facts) = member.host().zip(member.facts())?;
+    let version = &cluster.version;
+    let features = knowledge.features(version);
+    let is_wanted = member.etcd().is_none() && cluster.backup.verify == Verify::Restore;
+    let can_be_tried = cluster.runtime.is_host_service()
+        && !facts.started_by_other
+        && !host.vitals.has_dynamic_account
+        && features.has(Feature::V3Api);
+    let stays_as_it_is = facts.binary.version.as_ref() == Some(version)
+        && super::settings::declared(input, member).is_none_or(|rewrite| rewrite.change.is_none())
+        && going_back::options::change(input, member, version).is_none();
+    if !is_wanted || !can_be_tried || !stays_as_it_is {
+        return None;
+    }
+    let mut arguments = instead_of_config_file(facts, version, knowledge);
+    arguments.push("--force-new-cluster=true".to_owned());
+    let trial = Existing { facts, version, arch: &host.arch, knowledge }.of_forced_start(&arguments);
+    trial.arguments.iter().all(|argument| !argument.contains(HIDDEN)).then_some(trial)
 }
 
 /// Returns the peer URLs of the member's old settings, if the restore goes back to settings with other URLs.

@@ -26,6 +26,7 @@ use crate::plan::base::input::Input;
 use crate::plan::base::releases;
 use crate::plan::base::releases::{declared_releases, pins, release_size};
 use crate::plan::base::transition::Transition;
+use crate::plan::changes::create;
 use crate::plan::changes::create::start;
 use crate::plan::changes::going_back;
 use crate::plan::changes::going_back::holdings::{self, OlderData};
@@ -169,6 +170,11 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
         let release = pins.values().map(|pin| release_size(pin)).max().unwrap_or_default();
         let extra_space = room_for_restore(backup.size());
         disk_space::check_restore(input, &survey, release, extra_space, &binaries, &mut findings);
+    }
+    if under_way.is_none() {
+        // The data would go below the mount point, and the disk may still have what seems to be lost.
+        let installed = input.inventory.only(|name| survey.member(name).is_some_and(|member| member.facts().is_some()));
+        create::disks_mounted(&Survey::from_inventory(&installed), &mut findings);
     }
     let safety_backup = if under_way.is_none() { safety_backup::action(from, &survey, &mut findings) } else { None };
     crate::plan::base::releases::check_restore_tool(input, pins.values().copied(), &mut findings);

@@ -41,7 +41,9 @@ pub(crate) fn missing_choice(policy: &BackupPolicy) -> Option<Problem> {
 /// Any change of a cluster that is not whole and healthy may be its repair.
 fn may_repair(plan: &Plan, input: &Input<'_>) -> bool {
     match plan.kind {
-        Kind::Restore | Kind::RestoreKeys | Kind::Install | Kind::Recover | Kind::Rollback => true,
+        Kind::Restore | Kind::RestoreKeys | Kind::Install | Kind::InstallMissing | Kind::Recover | Kind::Rollback => {
+            true
+        }
         Kind::Create | Kind::Backup | Kind::Destroy => false,
         _ => plan.corrects_voters || input.cut_off || has_faulty_member(input),
     }

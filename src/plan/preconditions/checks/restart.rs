@@ -16,6 +16,16 @@ pub fn check(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let Some(facts) = member.facts() else { return };
     check_volume(member, findings);
     check_inheritance(member, findings);
+    if let Some(host) = member.host().filter(|host| host.vitals.is_account_missing) {
+        let account = host.vitals.account.as_deref().unwrap_or_default();
+        findings.rule(PlanRule::StartPermitted).member(member.view).refuse(
+            Problem::new(
+                "a member must have its account, or it fails to restart",
+                format!("the account {account} does not exist"),
+            )
+            .fix(format!("create it again, with the number that owns {}", facts.data_dir.path)),
+        );
+    }
     for untried in member.host().into_iter().flat_map(|host| &host.vitals.untried) {
         findings
             .rule(PlanRule::StartUnproved)

@@ -3,6 +3,7 @@
 use super::{Description, Marker, member_list, names_or_count, role_name};
 use crate::erased::Order as _;
 use crate::plan::model::{CreateAction, InstallAction, Kind, MemberAction, Operation, Plan, Role};
+use crate::plan::model::{FileSource, MissingParts};
 use crate::units::{MemberName, Span};
 use crate::view::plans::phrases::{joined, operation};
 use crate::view::terminal::words::{count, span};
@@ -156,6 +157,9 @@ pub(super) fn install(action: &InstallAction) -> Description {
             ..Description::titled("remove", member.to_string())
         };
     }
+    if let Some(missing) = &action.missing {
+        return install_missing(member, missing);
+    }
     let mut details = vec![("files", installed_paths(action).join(", "))];
     let mut summary = format!("install {member} from the backup: {}", count(files.len(), "file", "files"));
     if !reissued.is_empty() {
@@ -166,6 +170,23 @@ pub(super) fn install(action: &InstallAction) -> Description {
         summary,
         headline: format!("{member}: the files that the backup records"),
         details,
+        marker: Some(Marker::Adds),
+        ..Description::titled("install", member.to_string())
+    }
+}
+
+fn install_missing(member: &MemberName, missing: &MissingParts) -> Description {
+    let parts = crate::units::listed(missing.parts.iter().map(ToString::to_string));
+    let source = match &missing.source {
+        FileSource::Spec => String::new(),
+        FileSource::Member { name } => format!(", with copies of the files of {name}"),
+        FileSource::Backup => ", with its files from the backup".to_owned(),
+    };
+    let texts = missing.texts.iter().map(|file| ("file", format!("{}\n{}", file.path, file.text.trim_end())));
+    Description {
+        summary: format!("give {member} what it lacks: {parts}{source}"),
+        headline: format!("{member}: {parts}{source}"),
+        details: texts.collect(),
         marker: Some(Marker::Adds),
         ..Description::titled("install", member.to_string())
     }
