@@ -27,6 +27,7 @@ adopted=$SPEC
 use_lab_spec created create 'release = "3.5.37"'
 cp "$adopted"/*.pem "$SPEC/"
 declare_ca new
+accept shared-ca
 converge
 assert_served_by new
 assert_clients new-app old-app
