@@ -1,11 +1,29 @@
 # Writes, copies, renames and removes files. Scripts change files only through these functions, which `tests/tools/check-scripts`
 # enforces. They need paths.sh. None follows a link at the name that it creates, replaces or removes.
 
-# Syncs one file to disk, or everything if sync takes no file argument.
+# Syncs one file or directory to disk, with its owner and mode. It fails if the disk reports an error.
+#
+# `sync FILE` syncs every file system in uutils and in RHEL 7, and `sync -d` leaves out the metadata. But each dd can fsync its output,
+# which is open only for reading here. Where that does not work, as without permission to read, everything is synced.
 flush() {
     [ -f "$1" ] || [ -d "$1" ] || return 0
-    sync -- "$1" 2>/dev/null || sync
+    flush_error=$({ LC_ALL=C dd if=/dev/null conv=notrunc,fsync 1<"$1"; } 2>&1) && return 0
+    case $flush_error in
+        *'Input/output error'* | *'I/O error'* | *'No space left'* | *'uota exceeded'*) ;;
+        *) sync && return 0 ;;
+    esac
+    printf '%s: %s\n' "$1" "$flush_error" >&2
+    return 1
 }
+
+flush_tree() ( # DIR
+    set +f
+    for entry in "$1"/* "$1"/.[!.]* "$1"/..?*; do
+        [ ! -L "$entry" ] || continue
+        if [ -d "$entry" ]; then flush_tree "$entry"; else flush "$entry"; fi || exit
+    done
+    flush "$1"
+)
 
 # Both paths must be on one file system.
 rename_path() ( # FROM TO

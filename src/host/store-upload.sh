@@ -30,7 +30,7 @@ receive() {
 
 has_digest() { # FILE
     if [ "$content" = snapshot ] && [ "$(from_file "$1" tail -c 32 | od -An -v -tx1 | tr -dc 0-9a-f)" = "$digest" ]; then return 0; fi
-    sync -- "$1" </dev/null >/dev/null 2>&1 3>&- &
+    (exec </dev/null >/dev/null 2>&1 3>&- && flush "$1") &
     sum=$(from_file "$1" openssl dgst -sha256 -r 2>/dev/null) || sum=$(from_file "$1" sha256sum) || fail 5
     [ "${sum%% *}" = "$digest" ]
 }

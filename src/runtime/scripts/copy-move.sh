@@ -85,7 +85,7 @@ mirror() ( # FROM TO SUFFIX
         done
     fi
     # A disk may report only now that it is full or broken.
-    if [ "$can_patch" = yes ]; then find "$2" \( -type f -o -type d \) -exec sync -- {} +; else sync; fi
+    flush_tree "$2"
 )
 
 # Lists the entries below the working directory that pass the tests of find. A name with a line break would pass for two paths.

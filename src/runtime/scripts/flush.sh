@@ -5,7 +5,7 @@
 main() {
     for directory in "$@"; do
         [ -d "$directory" ] || refuse missing "$directory does not exist"
-        find "$directory" \( -type f -o -type d \) -exec sync -- {} + 2>/dev/null || sync
+        must "syncing $directory" flush_tree "$directory"
         [ ! -f "$directory.json" ] || flush "$directory.json"
         flush "${directory%/*}/"
     done

@@ -11,7 +11,7 @@ main() {
     digest "$new"
     [ "$digest" = "$wanted" ] || refuse digest "$staged has digest ${digest:-unreadable}"
     [ -n "$(tool_version "$new")" ] || refuse failed "$staged does not run on this host"
-    flush "$new"
+    must "syncing $new" flush "$new"
     if [ -e "$path" ]; then
         name_previous "$path"
         # If the tool is a symbolic link, this keeps the link itself.

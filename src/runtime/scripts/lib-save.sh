@@ -74,6 +74,6 @@ copy_to_part() { # SOURCE
     must_resolve "$1"
     root_controls "$resolved_path" || access=755=$unused_account
     must "copying $1 to $part" stage_file "$part" "$access" from_file "$1" cat
-    flush "$part"
+    must "syncing $part" flush "$part"
     label_like "$1" "$part" 2>/dev/null
 }

@@ -82,7 +82,7 @@ prepare_file() {
         verified=no
     fi
     must "writing $staged_file" stage_file "$staged_file" "$path" from_file "$source" cat
-    flush "$staged_file"
+    must "syncing $staged_file" flush "$staged_file"
     was=$(stat -c '%u:%g:%a' -- "$path")
     is=$(stat -c '%u:%g:%a' -- "$staged_file")
     [ "$was" = "$is" ] || abort permission "$staged_file has owner, group and mode $is instead of $was"

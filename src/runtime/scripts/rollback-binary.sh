@@ -73,10 +73,7 @@ copy_saved() {
         digest "$staged_file"
         output="$staged_file has the unexpected digest ${digest:-unreadable}"
         [ "$digest" = "$old" ]
-    } && {
-        flush "$staged_file"
-        return 0
-    }
+    } && output=$(flush "$staged_file" 2>&1) && return 0
     remove_file "$staged_file"
     return 1
 }

@@ -106,10 +106,7 @@ write_staged_file() {
         digest "$staged_file"
         output="$staged_file has the unexpected digest ${digest:-unreadable}"
         [ "$digest" = "$after" ]
-    } && {
-        flush "$staged_file"
-        return 0
-    }
+    } && output=$(flush "$staged_file" 2>&1) && return 0
     remove_file "$staged_file" 2>/dev/null
     if [ -n "$reserve" ] && [ -f "$reserve" ]; then
         digest "$reserve"

@@ -115,7 +115,7 @@ mkdir "$WORK/busybox"
 shells=(dash bash)
 if command -v busybox >/dev/null; then
   shells+=(busybox)
-  for applet in cat chmod chown cp grep id ln ls mkdir mv readlink rm rmdir sleep stat sync touch; do
+  for applet in cat chmod chown cp dd grep id ln ls mkdir mv readlink rm rmdir sleep stat sync touch; do
     ln -s "$(command -v busybox)" "$WORK/busybox/$applet"
   done
 fi

@@ -4,11 +4,11 @@
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pages
 
-# The hosts' scripts find this sync first.
-install -D /dev/stdin "$WORK/bin/sync" <<SCRIPT
+# The hosts' scripts find this dd first, with which they sync its output.
+install -D /dev/stdin "$WORK/bin/dd" <<SCRIPT
 #!/bin/sh
-echo "\$*" >>"$WORK/synced"
-exec $(type -P sync) "\$@"
+case \$* in *fsync*) readlink "/proc/\$\$/fd/1" | cat >>"$WORK/synced" ;; esac
+exec $(type -P dd) "\$@"
 SCRIPT
 # defrag_syncs COUNT: checks how many database directories a defragmentation syncs.
 defrag_syncs() {
