@@ -30,14 +30,17 @@ save_scripts() { # (NAME COUNT ARGUMENT...)...
 }
 
 # The timer gets a session of its own, so that it outlives the connection. Under systemd it also gets a scope, because logind may
-# kill all processes of a login when that ends.
+# kill all processes of a login when that ends. From systemd 258 on, a scope expands variables in its arguments unless that is turned off.
 launch() {
     command -v setsid >/dev/null 2>&1 || refuse_without_timer 'the program setsid is missing'
     set --
     while IFS= read -r word; do set -- "$@" "$word"; done <"$timer/run.arguments"
     # shellcheck disable=SC2016 # the inner shell expands these
     setsid sh -c 'cd /
-        [ -w /run/systemd/system ] && systemd-run --quiet --scope --description="quorate restart timer" sh "$@" || exec sh "$@"
+        [ -w /run/systemd/system ] || exec sh "$@"
+        literal=--expand-environment=no
+        systemd-run "$literal" --version || literal=
+        systemd-run --quiet --scope $literal --description="quorate restart timer" sh "$@" || exec sh "$@"
     ' sh "$timer/run" timer "$@" </dev/null >/dev/null 2>&1 &
     # This stands in for the timer's own record until that exists.
     read_process "$!" || refuse_without_timer 'the timer exited at once'
