@@ -23,8 +23,10 @@ pub(super) struct ConnectFailure {
 pub(super) enum Obstacle {
     /// A server closed the connection without a reason, as sshd does beyond `MaxStartups`.
     Dropped,
-    /// A server did not accept the keys, or wants more than a key.
+    /// The host did not accept the keys, or wants more than a key.
     Credentials,
+    /// The same for a jump host.
+    JumpCredentials,
     /// It is unknown whether the jump host or the host is at fault.
     UnexplainedJump,
     Other,
@@ -80,13 +82,15 @@ pub(super) fn explain(ssh: &Ssh, log: &str) -> ConnectFailure {
         return ConnectFailure::denied(
             "the private key file is readable by others, so ssh ignores it",
             "run `chmod 600` on that file",
-        );
+        )
+        .because(Obstacle::Credentials);
     }
     if has("Too many authentication failures") {
         return ConnectFailure::denied(
             "the host gave up after too many keys (Too many authentication failures)",
             "select the right key with `identity_file` in the connection, or IdentityFile in ~/.ssh/config",
-        );
+        )
+        .because(Obstacle::Credentials);
     }
     if has("Permission denied") {
         return explain_denial(ssh, &line_with("Permission denied")).because(Obstacle::Credentials);
@@ -171,8 +175,9 @@ fn explain_network(
     }
     // Recent versions of ssh log the same whether or not the server had sent its banner.
     let pattern = ["Connection reset", "Connection closed", "Broken pipe"].into_iter().find(|pattern| has(pattern))?;
-    let fix =
-        "the host closed the connection: check sshd's log there (MaxStartups, AllowUsers, access lists, fail2ban)";
+    let fix = "the host closed the connection. After several denied logins from one address, sshd does that for up to ten \
+        minutes (PerSourcePenalties), so wait and try again. Otherwise check sshd's log there (MaxStartups, AllowUsers, \
+        access lists, fail2ban)";
     Some(ConnectFailure::denied(line_with(pattern), fix).because(Obstacle::Dropped))
 }
 
@@ -207,7 +212,9 @@ fn explain_sudo(errors: &str, message: &str) -> Option<ConnectFailure> {
             format!("over SSH, set become_password or add -ask-become-pass. Otherwise {allow}"),
         ));
     }
-    if has("may not run sudo") || has("not in the sudoers file") || has("not allowed to") {
+    // The last is from sudo-rs.
+    let refusals = ["may not run sudo", "not in the sudoers file", "not allowed to", "I'm afraid I can't do that"];
+    if refusals.into_iter().any(has) {
         return Some(ConnectFailure::new(format!("sudo does not allow this user ({message})"), allow));
     }
     if has("must have a tty") {
@@ -216,13 +223,13 @@ fn explain_sudo(errors: &str, message: &str) -> Option<ConnectFailure> {
             "remove `requiretty` from sudoers for this user",
         ));
     }
-    if has("sudo: not found") || has("sudo: command not found") || (has("sudo") && has("No such file or directory")) {
+    if has("sudo: not found") {
         return Some(ConnectFailure::new(
             "there is no sudo on the host",
             "install sudo, or connect as root without `become`",
         ));
     }
-    has("sudo: ")
+    (has("sudo: ") || has("sudo-rs: "))
         .then(|| ConnectFailure::new(format!("sudo refused: {message}"), "try `sudo -n true` as that user on the host"))
 }
 
@@ -342,8 +349,10 @@ pub(super) mod tests {
             ("sudo: a password is required\n", "password"),
             ("sudo: interactive authentication is required\n", "password"),
             ("deploy is not in the sudoers file.\n", "does not allow"),
+            ("sudo: I'm sorry deploy. I'm afraid I can't do that\n", "does not allow"),
             ("sudo: sorry, you must have a tty to run sudo\n", "terminal"),
-            ("env: 'sudo': No such file or directory\n", "no sudo"),
+            ("sh: 1: exec: sudo: not found\n", "no sudo"),
+            ("sudo-rs: invalid configuration\n", "refused"),
             ("sudo: unable to allocate pty\n", "refused"),
             ("", "login shell"),
         ] {

@@ -23,7 +23,10 @@ pub(super) const STOP: &str = "[ -r /proc/$1/stat ] || exit 0; read -r s < /proc
     kill -KILL \"-$g\" 2> /dev/null; exit 0";
 
 /// The prefix of a command that runs as root. A connection with a password replaces it.
-pub(super) const SUDO: &[&str] = &["env", "LC_ALL=C", "sudo", "-n", "--"];
+pub(super) const SUDO: &[&str] = &["sh", "-c", IN_C_LOCALE, "sh", "sudo", "-n", "--"];
+
+/// Runs its arguments. The `env` of uutils 0.0.30 cannot do that, because it takes any `-S` of the command for its own option.
+pub(super) const IN_C_LOCALE: &str = "export LC_ALL=C; exec \"$@\"";
 
 /// The maximum output of a login shell before the command starts.
 pub(super) const NOISE_LIMIT: usize = 64 * 1024;

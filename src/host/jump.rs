@@ -4,8 +4,10 @@
 //! dead host as for a dead jump host. So that second ssh is given a log of its own.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use super::connect_errors::{ConnectFailure, Obstacle, UNNAMED_PEER, explain, ssh_command};
+use super::denials::Account;
 use super::ssh_config::SshConfig;
 use crate::spec::model::Ssh;
 use crate::units::host_text::sanitize;
@@ -14,21 +16,22 @@ use crate::units::host_text::sanitize;
 pub(super) struct Jump {
     /// For messages.
     name: String,
+    /// The value of `ProxyJump` or `ProxyCommand`.
+    declared: String,
     program: String,
     /// Shell text from the user's ssh configuration, as ssh itself would run it.
     arguments: String,
 }
 
 /// Whether the jump host may be reached through a master, if the user's configuration has one for it.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Sharing {
     AsConfigured,
     Off,
 }
 
 impl Jump {
-    /// Returns `None` for a direct connection, and for a `ProxyCommand` other than `ssh -W`. `config_file` must be a
-    /// plain path.
+    /// Returns `None` for a direct connection, and for a `ProxyCommand` other than ssh. `config_file` must be a plain path.
     pub(super) fn of(config: &SshConfig, config_file: Option<&Path>) -> Option<Self> {
         match config.proxy_jump() {
             Some(hops) => Some(Self::of_hops(hops, config_file)),
@@ -57,19 +60,30 @@ impl Jump {
         words.extend(config_file.map(|file| format!("-F {}", file.display())));
         words.push(format!("-W '[%h]:%p' {}", host.trim_matches(['[', ']'])));
         let name = format!("the jump host {}", sanitize(hops.as_bytes()));
-        Self { name, program: "ssh".to_owned(), arguments: words.join(" ") }
+        Self { name, declared: hops.to_owned(), program: "ssh".to_owned(), arguments: words.join(" ") }
     }
 
     fn of_command(command: &str) -> Option<Self> {
         let (program, arguments) = command.split_once(' ')?;
-        // -q would leave the log empty.
-        let arguments = format!(" {arguments} ").replace(" -q ", " ").replace(" -qW", " -W");
-        let is_ssh = program == "ssh" || program.ends_with("/ssh");
-        if !is_ssh || !arguments.contains(" -W") {
+        if program != "ssh" && !program.ends_with("/ssh") {
             return None;
         }
+        // -q would leave the log empty. Without -W, a later one may belong to the command that ssh runs, such as nc.
+        let arguments = if arguments.contains("-W") || arguments.contains("-qW") {
+            format!(" {arguments} ").replace(" -q ", " ").replace(" -qW", " -W").trim().to_owned()
+        } else {
+            arguments.trim_start_matches("-q ").to_owned()
+        };
         let name = "the jump host in ProxyCommand".to_owned();
-        Some(Self { name, program: program.to_owned(), arguments: arguments.trim().to_owned() })
+        Some(Self { name, declared: command.to_owned(), program: program.to_owned(), arguments })
+    }
+
+    /// Returns the account on the jump host, which the hosts behind it share.
+    pub(super) fn account(&self, ssh: &Ssh, sharing: Sharing) -> Arc<Account> {
+        // Beyond the address to forward to, tokens such as %r may select another account for each host.
+        let is_shared = !self.declared.replacen("%h", "", 1).replacen("%p", "", 1).contains('%');
+        let host = if is_shared { String::new() } else { ssh_command(ssh) };
+        Account::with(format!("{} {:?} {sharing:?} {host}", self.declared, ssh.config_file))
     }
 
     /// Returns the value for `ProxyCommand`. `log` must be a plain path.
@@ -79,7 +93,12 @@ impl Jump {
         if sharing == Sharing::Off {
             options.push_str(" -o ControlPath=none");
         }
-        format!("{} -E {} {options} {}", self.program, log.display(), self.arguments)
+        let command = format!("{} -E {} {options} {}", self.program, log.display(), self.arguments);
+        if !self.arguments.contains("-J") {
+            return command;
+        }
+        // The ssh for an earlier hop reports a denial only on standard error, for which the user's shell may have no redirection.
+        format!("sh -c 'exec \"$@\" 2>>\"$0\"' {} {command}", log.display())
     }
 
     /// Corrects `apparent`, which is what the master's log shows, by the log of [`Self::command`]. The host counts as
@@ -107,7 +126,8 @@ impl Jump {
         }
         let login = explain(ssh, &log.replace(UNNAMED_PEER, "a jump host"));
         let reason = format!("the login to {} failed, so this host was not tried: {}", self.name, login.reason);
-        ConnectFailure::denied(reason, format!("for {}, {}", self.name, login.fix)).because(login.obstacle)
+        let obstacle = if login.obstacle == Obstacle::Credentials { Obstacle::JumpCredentials } else { login.obstacle };
+        ConnectFailure::denied(reason, format!("for {}, {}", self.name, login.fix)).because(obstacle)
     }
 
     fn not_forwarded(&self, ssh: &Ssh, why: &str) -> ConnectFailure {
@@ -141,7 +161,7 @@ mod tests {
             ("proxyjump a,b:2,me@corp@[10.0.0.1]:5", Some("-J a,b:2 -l me@corp -p 5 -F /c -W '[%h]:%p' 10.0.0.1")),
             ("proxycommand ssh -q -W %h:%p gate", Some("-W %h:%p gate")),
             ("proxycommand /usr/bin/ssh gate -qW %h:%p", Some("gate -W %h:%p")),
-            ("proxycommand ssh gate nc %h %p", None),
+            ("proxycommand ssh -q gate nc -q 0 %h %p", Some("gate nc -q 0 %h %p")),
             ("proxycommand connect -W %h", None),
             ("port 22", None),
         ] {
@@ -163,7 +183,7 @@ mod tests {
             (CLOSED, logged_in(""), false, Obstacle::Dropped),
             (CLOSED, CLOSED.to_owned(), false, Obstacle::Dropped),
             (CLOSED, "ssh: connect to host gate port 22: Connection timed out\n".to_owned(), false, Obstacle::Other),
-            (CLOSED, "me@gate: Permission denied (publickey).\n".to_owned(), false, Obstacle::Credentials),
+            (CLOSED, "me@gate: Permission denied (publickey).\n".to_owned(), false, Obstacle::JumpCredentials),
             (CLOSED, refused.to_owned(), false, Obstacle::UnexplainedJump),
             (TIMED_OUT, "Killed by signal 1.\n".to_owned(), false, Obstacle::UnexplainedJump),
             ("me@m1: Permission denied (publickey).\n", String::new(), false, Obstacle::Credentials),

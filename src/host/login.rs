@@ -11,8 +11,9 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
-use super::connect_errors::{ConnectFailure, Obstacle, UNNAMED_PEER, explain, is_host_key_error};
+use super::connect_errors::{ConnectFailure, Obstacle, UNNAMED_PEER, explain, is_host_key_error, ssh_command};
 use super::control_dir::{self, read_log};
+use super::denials::Account;
 use super::jump::{Jump, Sharing};
 use super::plain_path;
 use super::ssh_config::SshConfig;
@@ -87,7 +88,7 @@ impl Login<'_> {
         }
         // A connection of its own to the jump host logs the reason, unless only the user can log in there.
         match self.retry_while_dropped(Sharing::Off).await {
-            Err(unshared) if unshared.obstacle == Obstacle::Credentials => Err(failure),
+            Err(unshared) if unshared.obstacle == Obstacle::JumpCredentials => Err(failure),
             outcome => outcome,
         }
     }
@@ -108,6 +109,19 @@ impl Login<'_> {
     async fn attempt(&self, sharing: Sharing) -> Result<(), ConnectFailure> {
         let permits = permits_of(self.config.first_hop());
         let _permit = permits.acquire().await;
+        let through_jump = async {
+            let login = Box::pin(self.run_ssh(sharing));
+            match &self.jump {
+                Some(jump) => jump.account(self.ssh, sharing).unless_denied(Obstacle::JumpCredentials, login).await,
+                None => login.await,
+            }
+        };
+        // The login that only shows whether the host answers offers no key, so its denial says nothing of another.
+        let account = Account::with(format!("{} {}", ssh_command(self.ssh), self.ssh.uses_master));
+        account.unless_denied(Obstacle::Credentials, through_jump).await
+    }
+
+    async fn run_ssh(&self, sharing: Sharing) -> Result<(), ConnectFailure> {
         // ssh appends to its log.
         let _ = std::fs::remove_file(self.dir.join(control_dir::LOG));
         let _ = std::fs::remove_file(self.dir.join(control_dir::JUMP_LOG));

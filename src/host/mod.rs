@@ -14,6 +14,7 @@ mod command;
 mod compression;
 mod connect_errors;
 mod control_dir;
+mod denials;
 mod error;
 mod fence;
 mod forward;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use super::framing::{Marker, NOISE_LIMIT, SUDO};
+use super::framing::{IN_C_LOCALE, Marker, NOISE_LIMIT, SUDO};
 use super::link::{LinkError, Running};
 use crate::spec::model::{Become, Password, Ssh};
 
@@ -91,8 +91,9 @@ impl SudoLogin {
             Marker::new().map_err(|error| LinkError::Start(format!("cannot generate random numbers: {error}")))?;
         let prompt = format!("{}-password", marker.text());
         let started = format!("{}-started\n", marker.text());
-        let sudo = ["env", "LC_ALL=C", "sudo", "-S", "-p", &prompt, "--", "sh", "-c", ANNOUNCE, "sh", marker.text()];
-        let words = sudo.into_iter().map(str::to_owned).chain(command.iter().cloned()).collect();
+        let sudo = ["sh", "-c", IN_C_LOCALE, "sh", "sudo", "-S", "-p", &prompt, "--"];
+        let announce = ["sh", "-c", ANNOUNCE, "sh", marker.text()];
+        let words = sudo.into_iter().chain(announce).map(str::to_owned).chain(command.iter().cloned()).collect();
         Ok(Some(Dialog { login: self, prompt, started, words }))
     }
 

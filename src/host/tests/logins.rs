@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::process::{Child, Stdio};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use tokio::io::AsyncReadExt as _;
 
 use super::sshd::Sshd;
@@ -74,6 +75,13 @@ async fn a_dead_host_is_told_from_a_dead_jump_host() {
     // It accepts connections and never answers, which to ssh is the same as a host that drops packets.
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let silent_port = silent.local_addr().unwrap().port();
+    route(&sshd, "ProxyJump jump", "");
+    let timed_out = Ssh { port: Some(silent_port), connect_timeout: Span::from_secs(5), ..sshd.ssh() };
+    assert_failure(&failure_of(&sshd, timed_out).await, true, "no response");
+    route(&sshd, "ProxyJump jump", &format!("Port {silent_port}"));
+    let impatient = Ssh { connect_timeout: Span::from_secs(1), ..sshd.ssh() };
+    assert_failure(&failure_of(&sshd, impatient).await, false, "the jump host");
+
     let command = format!("ProxyCommand ssh -q -F {} -W %h:%p jump", sshd.path("ssh_config").display());
     for proxy in ["ProxyJump jump", command.as_str()] {
         route(&sshd, proxy, "");
@@ -88,12 +96,41 @@ async fn a_dead_host_is_told_from_a_dead_jump_host() {
             assert_failure(&failure_of(&sshd, sshd.ssh()).await, false, "the login to the jump host");
         }
     }
-    route(&sshd, "ProxyJump jump", "");
-    let timed_out = Ssh { port: Some(silent_port), connect_timeout: Span::from_secs(5), ..sshd.ssh() };
-    assert_failure(&failure_of(&sshd, timed_out).await, true, "no response");
-    route(&sshd, "ProxyJump jump", &format!("Port {silent_port}"));
-    let impatient = Ssh { connect_timeout: Span::from_secs(1), ..sshd.ssh() };
-    assert_failure(&failure_of(&sshd, impatient).await, false, "the jump host");
+}
+
+/// Waits for the first denial in sshd's log, and counts them.
+async fn denials(sshd: &Sshd) -> usize {
+    let count = || std::fs::read_to_string(sshd.path("sshd_log")).unwrap().matches("by authenticating user").count();
+    wait_until("sshd logs a denial", || count() > 0).await;
+    count()
+}
+
+#[tokio::test]
+#[ignore = "needs sshd"]
+async fn a_denied_login_is_not_repeated() {
+    let sshd = Sshd::start("");
+    std::fs::write(sshd.path("ssh_config"), "KexAlgorithms curve25519-sha256\n").unwrap();
+    let stranger = Ssh { identity_file: Some(sshd.path("stranger")), ..sshd.ssh() };
+    for failure in join_all((0..12).map(|_| failure_of(&sshd, stranger.clone()))).await {
+        assert_failure(&failure, false, "none of the offered keys");
+    }
+    assert_eq!(denials(&sshd).await, 1);
+    drop(sshd.connect().await);
+}
+
+#[tokio::test]
+#[ignore = "needs sshd"]
+async fn a_jump_host_denies_one_login_for_all_hosts_behind_it() {
+    for proxy in ["ProxyJump jump", "ProxyJump jump,127.0.0.2", "ProxyCommand ssh -q -F CONFIG jump nc %h %p"] {
+        let sshd = Sshd::start("");
+        let proxy = proxy.replace("CONFIG", &sshd.path("ssh_config").display().to_string());
+        route(&sshd, &proxy, "PubkeyAuthentication no\nKexAlgorithms curve25519-sha256");
+        let hosts = (0..5).map(|_| Ssh { port: Some(closed_port()), ..sshd.ssh() });
+        for failure in join_all(hosts.map(|ssh| failure_of(&sshd, ssh))).await {
+            assert_failure(&failure, false, "none of the offered keys");
+        }
+        assert_eq!(denials(&sshd).await, 1, "{proxy}");
+    }
 }
 
 #[tokio::test]
@@ -121,7 +158,7 @@ async fn thirty_logins_stay_below_the_default_max_startups() {
     // The default key exchange takes most of a login's processor time.
     std::fs::write(sshd.path("ssh_config"), "KexAlgorithms curve25519-sha256\n").unwrap();
     let logins = (0..30).map(|_| sshd.connect());
-    assert_eq!(futures_util::future::join_all(logins).await.len(), 30);
+    assert_eq!(join_all(logins).await.len(), 30);
     let log = std::fs::read_to_string(sshd.path("sshd_log")).unwrap();
     assert!(!log.contains("drop connection"), "{log}");
 }
