@@ -1,11 +1,11 @@
 //! Unpacks a snapshot or a database that another tool has compressed. The content decides the format, and the name does not.
 
 use std::fs::File;
-use std::io::{self, BufReader, Read, Write as _};
-use std::os::unix::fs::FileExt as _;
+use std::io::{self, BufRead, BufReader, Read, Write as _};
 use std::path::{Path, PathBuf};
 
-use flate2::read::MultiGzDecoder;
+use flate2::read::{MultiGzDecoder, ZlibDecoder};
+use weezl::LzwStatus;
 use zip::ZipArchive;
 
 use crate::backup::error::BackupError;
@@ -24,25 +24,72 @@ const MAX_ZIP_ENTRIES: usize = 1000;
 /// As much of a file as shows whether it is a database.
 const HEAD_SIZE: u64 = 64;
 const CHUNK: usize = 256 * 1024;
+/// The largest window of `zstd --long`, which takes 2 GiB of memory. The decoder's own limit is 128 MiB.
+const MAX_ZSTD_WINDOW_LOG: u32 = if usize::BITS < 64 { 30 } else { 31 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Packing {
     Gzip,
+    Zlib,
+    Lzw,
     Zstd,
     Zip,
 }
 
 impl Packing {
     pub(super) fn of(path: &Path) -> Option<Self> {
-        let mut magic = [0; 4];
-        limits::open(path).ok()?.read_exact_at(&mut magic, 0).ok()?;
-        match magic {
+        let head = read_head(&mut limits::open(path).ok()?).ok()?;
+        match head[..] {
             [0x1f, 0x8b, ..] => Some(Self::Gzip),
+            // The second byte differs by the level of compression.
+            [0x78, 0x01 | 0x5e | 0x9c | 0xda, ..] => Some(Self::Zlib),
             // The second is a skippable frame, with which `pzstd` begins.
-            [0x28, 0xb5, 0x2f, 0xfd] | [0x50..=0x5f, 0x2a, 0x4d, 0x18] => Some(Self::Zstd),
-            [b'P', b'K', 3, 4] => Some(Self::Zip),
-            _ => None,
+            [0x28, 0xb5, 0x2f, 0xfd, ..] | [0x50..=0x5f, 0x2a, 0x4d, 0x18, ..] => Some(Self::Zstd),
+            [b'P', b'K', 3, 4, ..] => Some(Self::Zip),
+            _ if is_bbolt(&head) => None,
+            // LZW has no magic number, so only the result shows it.
+            _ => {
+                let unpacked = read_head(&mut LzwReader::new(limits::open(path).ok()?)).ok()?;
+                is_bbolt(&unpacked).then_some(Self::Lzw)
+            }
         }
+    }
+}
+
+fn read_head(from: &mut dyn Read) -> io::Result<Vec<u8>> {
+    let mut head = Vec::new();
+    from.take(HEAD_SIZE).read_to_end(&mut head)?;
+    Ok(head)
+}
+
+/// Reads what Go's `compress/lzw` writes, as in the `.Z` files of etcd-backup-restore. That is not the format of `compress`.
+struct LzwReader {
+    file: BufReader<File>,
+    decoder: weezl::decode::Decoder,
+}
+
+impl LzwReader {
+    fn new(file: File) -> Self {
+        Self { file: BufReader::new(file), decoder: weezl::decode::Decoder::new(weezl::BitOrder::Lsb, 8) }
+    }
+}
+
+impl Read for LzwReader {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        while !into.is_empty() && !self.decoder.has_ended() {
+            let packed = self.file.fill_buf()?;
+            let is_at_end = packed.is_empty();
+            let result = self.decoder.decode_bytes(packed, into);
+            self.file.consume(result.consumed_in);
+            let status = result.status.map_err(io::Error::other)?;
+            if result.consumed_out > 0 {
+                return Ok(result.consumed_out);
+            }
+            if matches!(status, LzwStatus::NoProgress) && (is_at_end || result.consumed_in == 0) {
+                return Err(io::ErrorKind::UnexpectedEof.into());
+            }
+        }
+        Ok(0)
     }
 }
 
@@ -60,7 +107,13 @@ impl Unpacker<'_> {
         let file = limits::open(self.path).map_err(|error| self.unreadable(&error))?;
         match packing {
             Packing::Gzip => self.write(&mut MultiGzDecoder::new(file)),
-            Packing::Zstd => self.write(&mut zstd::Decoder::new(file).map_err(|error| self.unreadable(&error))?),
+            Packing::Zlib => self.write(&mut ZlibDecoder::new(file)),
+            Packing::Lzw => self.write(&mut LzwReader::new(file)),
+            Packing::Zstd => {
+                let mut decoder = zstd::Decoder::new(file).map_err(|error| self.unreadable(&error))?;
+                decoder.window_log_max(MAX_ZSTD_WINDOW_LOG).map_err(|error| self.unreadable(&error))?;
+                self.write(&mut decoder)
+            }
             Packing::Zip => {
                 let mut archive = ZipArchive::new(BufReader::new(file)).map_err(|error| self.unreadable(&error))?;
                 let index = self.find_database(&mut archive)?;
@@ -77,7 +130,7 @@ impl Unpacker<'_> {
         let mut databases = Vec::new();
         for index in 0..archive.len() {
             let mut entry = archive.by_index(index).map_err(|error| self.unreadable(&error))?;
-            if is_bbolt(&self.read_head(&mut entry)?) {
+            if is_bbolt(&read_head(&mut entry).map_err(|error| self.unreadable(&error))?) {
                 databases.push(index);
             }
         }
@@ -88,15 +141,9 @@ impl Unpacker<'_> {
         }
     }
 
-    fn read_head(&self, from: &mut dyn Read) -> Result<Vec<u8>, BackupError> {
-        let mut head = Vec::new();
-        from.take(HEAD_SIZE).read_to_end(&mut head).map_err(|error| self.unreadable(&error))?;
-        Ok(head)
-    }
-
-    /// Reads `from` to its end, where each format has its checksum.
+    /// Reads `from` to its end, where each format but LZW has its checksum.
     fn write(&self, from: &mut dyn Read) -> Result<PathBuf, BackupError> {
-        let head = self.read_head(from)?;
+        let head = read_head(from).map_err(|error| self.unreadable(&error))?;
         if !is_bbolt(&head) {
             return Err(self.refusal("it unpacks to something else. If that is a tar archive, extract the snapshot"));
         }
@@ -132,7 +179,7 @@ impl Unpacker<'_> {
 mod tests {
     use std::io::Cursor;
 
-    use flate2::write::GzEncoder;
+    use flate2::write::{GzEncoder, ZlibEncoder};
     use zip::write::SimpleFileOptions;
 
     use super::*;
@@ -158,8 +205,11 @@ mod tests {
         writer.finish().unwrap().into_inner()
     }
 
-    fn in_each_format(content: &[u8]) -> [Vec<u8>; 3] {
-        [gzip(content), zstd::encode_all(content, 1).unwrap(), zip(&[b"{}", content])]
+    fn in_each_format(content: &[u8]) -> [Vec<u8>; 5] {
+        let mut zlib = ZlibEncoder::new(Vec::new(), flate2::Compression::fast());
+        zlib.write_all(content).unwrap();
+        let lzw = weezl::encode::Encoder::new(weezl::BitOrder::Lsb, 8).encode(content).unwrap();
+        [gzip(content), zlib.finish().unwrap(), lzw, zstd::encode_all(content, 1).unwrap(), zip(&[b"{}", content])]
     }
 
     fn unpack(packed: &[u8], limit: usize) -> Result<Vec<u8>, String> {

@@ -61,7 +61,13 @@ echo '{}' >"$WORK/rke/etc/kubernetes/nightly.rkestate"
 (cd "$WORK/rke" && zip -qr ../rke.zip etc backup)
 gzip -k "$WORK/snapshot.db"
 zstd -q "$WORK/snapshot.db"
-for file in rke.zip snapshot.db.gz snapshot.db.zst; do
+zstd -q --long=28 <"$WORK/snapshot.db" >"$WORK/long.zst"
+packed=(rke.zip snapshot.db.gz snapshot.db.zst long.zst)
+if [[ -n ${QUORATE_TEST_FULL:-} ]] && command -v go >/dev/null; then
+  go run "$TESTS/tools/go-compress.go" "$WORK/snapshot.db"
+  packed+=(snapshot.db.zlib snapshot.db.Z)
+fi
+for file in "${packed[@]}"; do
   run_expect 0 quorate backup verify "$WORK/$file"
   head -c -100 "$WORK/$file" >"$WORK/truncated"
   run_expect 1 quorate backup verify "$WORK/truncated"
