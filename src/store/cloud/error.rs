@@ -144,14 +144,14 @@ impl From<&object_store::Error> for Cause {
         if let Some(cause) = code.and_then(|code| service::cause_of_code(code, &reason)) {
             return cause;
         }
-        // A gateway's response has no code, and `object_store` passes on its status only as text.
-        let is_gateway_error =
-            ["502", "503", "504"].iter().any(|status| text.contains(&format!("status code: {status}")));
+        // A gateway's response has no code, nor has a rate limit a common one. `object_store` passes on the status only as text.
+        let is_temporary =
+            ["429", "502", "503", "504"].iter().any(|status| text.contains(&format!("status code: {status}")));
         match error {
             Kind::NotFound { .. } => Self::NoObject,
             Kind::AlreadyExists { .. } | Kind::Precondition { .. } => Self::ConditionFailed,
             Kind::PermissionDenied { .. } | Kind::Unauthenticated { .. } => Self::Denied { reason },
-            _ if is_gateway_error || transport_error(error).is_some() => Self::Unavailable { reason },
+            _ if is_temporary || transport_error(error).is_some() => Self::Unavailable { reason },
             _ => Self::Failed { reason },
         }
     }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Tests, without a cluster, how stores differ: Object Lock, checksums and the form of ETags. Also resets connections
+# Tests, without a cluster, how stores differ: Object Lock, checksums, ETags and rate limits. Also resets connections
 # while the lock is written. `backup prune` takes, renews and releases the lock.
 # suite: full
 . "$(dirname "$0")/../../../prelude.sh"
@@ -58,6 +58,13 @@ etag_forms() {
   assert_unlocked
 }
 
+rate_limit() {
+  faults 'once-a-second ^PUT'
+  run_expect 0 quorate backup prune
+  assert_contains "$(requests '[.[] | select(.fault) | .path] | unique[]')" /locks/test
+  assert_unlocked
+}
+
 # Each fault hits the next write of the lock: two while it is taken, and two while it is renewed.
 resets() {
   local lock='^PUT .*/locks/'
@@ -76,7 +83,7 @@ use_process_spec stores 'release = "3.5.37"'
 s3 vault -X PUT -H 'x-amz-bucket-object-lock-enabled: true'
 S3_BUCKET=vault
 S3_ENDPOINT=$RELAY use_s3_state
-for scenario in object_lock retained_backups no_checksums etag_forms resets; do
+for scenario in object_lock retained_backups no_checksums etag_forms rate_limit resets; do
   log "$scenario"
   "$scenario"
 done
