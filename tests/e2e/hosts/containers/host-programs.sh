@@ -62,7 +62,7 @@ sed -i '/snapshot-count = 4321/d' "$SPEC/cluster.hcl"
 
 restores_v2() {
   backs_up
-  run_expect 0 quorate restore -auto-approve "$(quorate backup list -json | jq -r '.backups[-1].id')"
+  run_expect 0 quorate restore -auto-approve -accept=revisions-go-back "$(quorate backup list -json | jq -r '.backups[-1].id')"
   assert_contains "$("${IN_NET[@]}" curl -fsS "$ENDPOINTS/v2/keys/data/_hidden")" '"value":"hidden"'
   assert_no_file "$marker"
 }
@@ -95,12 +95,13 @@ if command -v strace >/dev/null && has_text "$(<"$WORK/probe")" "test restore"; 
   run_expect 1 on_landlock 2 restart -auto-approve
   assert_contains "$ERR" "(host-programs)"
   run_expect 0 on_landlock 2 backup
-  assert_contains "$OUT$ERR" "only verified by its hash"
+  assert_not_contains "$OUT" "test restore"
 
   log "under one that does not cover TCP, the program still has no network"
+  run_expect 0 on_landlock 3 restart -dry-run
+  assert_contains "$OUT" "Unix sockets"
   run_expect 0 on_landlock 3 backup
-  assert_contains "$OUT$ERR" "Unix sockets"
-  assert_contains "$(quorate backup list -json | jq -c '.backups[-1]')" "test restore"
+  assert_contains "$OUT" "test restore"
   assert_no_file "$marker"
   sed -i 's/tools = "keep"/require_sandbox = true/' "$SPEC/cluster.hcl"
 fi

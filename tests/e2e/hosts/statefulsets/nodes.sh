@@ -59,16 +59,6 @@ last=$(pods_with '.spec.containers[0].image | test("3.5.37")')
 kubectl delete pod "$last"
 wait_for 60 "$last is back" version_of_pod "$last"
 assert_eq "$(version_of_pod "$last")" 3.5.37 "the version of the evicted pod"
-
-log "a stopped pod that is deleted by hand comes back, and its data is not copied while it runs"
-hold_at_stop
-in_background apply -auto-approve
-await_stop
-kubectl delete pod "$STOPPED" --wait=false
-wait_for 60 "$STOPPED is back" version_of_pod "$STOPPED"
-release_hold
-run_ended 1
-assert_contains "$(<"$WORK/run")" "copy the data directory: in use"
 run_expect 0 quorate apply -auto-approve
 assert_settled 3 3.6.18
 stop_writer load

@@ -2,7 +2,7 @@
 # The log continues after a compaction at exactly its last revision, of which old releases keep only the puts.
 # suite: full
 . "$(dirname "$0")/../../../prelude.sh"
-use_support members recover follow
+use_support members recover follow s3
 
 for version in 3.4.23 3.6.18; do
   log "$version"
