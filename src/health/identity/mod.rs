@@ -154,8 +154,10 @@ pub(crate) fn identify(cluster: &Cluster, inventory: &Inventory, evidence: &Evid
         }
     }
     let has_foreign_members = matches!(identity, IdentityVerdict::Conflict(Conflict::Members(_)));
+    let lacks_parts =
+        survey.members.iter().filter_map(|member| member.host()).any(|host| !host.vitals.missing_parts.is_empty());
     // The cure of each names a backup.
-    if data == DataVerdict::Lost || has_foreign_members || is_down_and_damaged(&survey) {
+    if data == DataVerdict::Lost || has_foreign_members || lacks_parts || is_down_and_damaged(&survey) {
         evidence.backups.or_need(Need::Backups)?;
     }
     let mut rivals = Vec::new();
