@@ -214,13 +214,10 @@ impl FileEdit {
         let mut lines = vec![format!("--- {}", self.path), format!("+++ {}", self.path)];
         let mut offset = 0i64;
         for hunk in &self.hunks {
-            lines.push(format!(
-                "@@ -{},{} +{},{} @@",
-                hunk.line,
-                hunk.old.len(),
-                i64::from(hunk.line) + offset,
-                hunk.new.len()
-            ));
+            // An empty range names the line before it.
+            let range = |first: i64, length: usize| format!("{},{length}", first - i64::from(length == 0));
+            let line = i64::from(hunk.line);
+            lines.push(format!("@@ -{} +{} @@", range(line, hunk.old.len()), range(line + offset, hunk.new.len())));
             lines.extend(hunk.old.iter().map(|line| format!("-{line}")));
             lines.extend(hunk.new.iter().map(|line| format!("+{line}")));
             offset += hunk.new.len() as i64 - hunk.old.len() as i64;

@@ -299,6 +299,12 @@ pub fn is_as_declared(name: &str, live: Option<&str>, declared: &str) -> bool {
     live.is_some_and(|live| as_declared(name, live, declared) == live)
 }
 
+/// Whether `version` would behave the same without the option.
+pub(crate) fn is_default(option: &OptionFact, version: &Version, knowledge: &Knowledge) -> bool {
+    let Some(flag) = knowledge.flag(&option.name) else { return false };
+    flag.default(version).is_some_and(|default| is_same(default, &normalize_bool(&option.value, Some(flag.kind))))
+}
+
 /// Preserves the special meaning of a 0 under the option's new name.
 fn preserve_zero_meaning(setting: &Setting, to: &str, value: String, knowledge: &Knowledge) -> String {
     let zero_meaning = |name: &str| knowledge.flag(name).and_then(|flag| flag.zero_means.clone());

@@ -27,7 +27,9 @@ mod unit;
 mod unit_variables;
 
 pub use config_value::{line_to_write, type_wanted};
-pub(crate) use decide::{FEATURE_GATES, gates, is_as_declared, live, live_among, older_form, substitute_value};
-pub use member::{RequiredOptions, Rewrite, UnrewritableOption, rewrite};
+pub(crate) use decide::{
+    FEATURE_GATES, gates, is_as_declared, is_default, live, live_among, older_form, substitute_value,
+};
+pub use member::{RequiredOptions, Rewrite, rewrite};
 pub(crate) use preview::after_change;
 pub(crate) use probes::adapted as adapted_probes;

@@ -48,6 +48,9 @@ pub(super) struct StoredNote<Text> {
     member: Option<MemberName>,
     text: Text,
     source: Option<String>,
+    /// The file changes that quorate would make if the spec allowed them, in `diff -u` format.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    diff: Vec<String>,
 }
 
 /// The format has one text for the message and its fix, so a note that was read has all of it as its message.
@@ -62,13 +65,15 @@ pub(super) mod stored_notes {
             member: note.member.clone(),
             text: note.paragraph(),
             source: note.source.clone(),
+            diff: note.diff.clone(),
         }))
     }
 
     pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Note>, D::Error> {
-        let read = |StoredNote { rule, member, text, source }: StoredNote<String>| Note {
+        let read = |StoredNote { rule, member, text, source, diff }: StoredNote<String>| Note {
             member,
             source,
+            diff,
             ..Problem::observed(text).under(rule)
         };
         Ok(Vec::deserialize(deserializer)?.into_iter().map(read).collect())

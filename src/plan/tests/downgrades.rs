@@ -292,7 +292,7 @@ fn feature_gates_and_options_that_the_older_version_does_not_know() {
     let source =
         OptionSource::ConfigFile { key: "watch-progress-notify-interval".to_owned(), yaml_type: "string".to_owned() };
     let ignored = below().option_from("m1", "watch-progress-notify-interval", "10m", source).planned();
-    assert!(ignored.contains("option-without-effect"), "{ignored}");
+    assert!(ignored.contains("option-turned-off"), "{ignored}");
 }
 
 #[test]

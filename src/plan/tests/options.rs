@@ -3,7 +3,10 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
+use super::config_file::with_lines;
 use crate::facts::inventory::{NextStart, OptionSource};
+use crate::plan::model::{Note, Plan};
+use crate::view::{Style, plan_text};
 
 fn to_3_4() -> Situation {
     healthy("3.3.27").to("3.4.45")
@@ -50,7 +53,7 @@ fn replacement_is_suggested_now_only_if_the_running_version_accepts_it() {
     let advice = "write --experimental-initial-corrupt-check=true instead; restart the member on 3.6.18";
     assert!(down.contains(advice), "{down}");
     let now = refusal("3.3.27", "3.4.45", "ca-file", "/etc/etcd/ca.crt");
-    assert!(now.contains("write --client-cert-auth=true --trusted-ca-file=/etc/etcd/ca.crt instead"), "{now}");
+    assert!(now.contains("write --client-cert-auth=true and --trusted-ca-file=/etc/etcd/ca.crt instead"), "{now}");
 }
 
 #[test]
@@ -164,4 +167,76 @@ fn v2_keys_where_the_new_version_does_not_serve_them() {
     // It is refused if the spec itself disables the option.
     let off = rewriting.setting("enable-v2", "false").refused(on_each);
     assert!(off.contains("remove enable-v2 from `settings`"), "{off}");
+}
+
+const FIVE_OPTIONS: &str = "\
+experimental-initial-corrupt-check: true
+experimental-compact-hash-check-enabled: true
+experimental-stop-grpc-service-on-defrag: true
+experimental-enable-lease-checkpoint: true
+experimental-compaction-batch-limit: 500
+";
+
+fn about_options(plan: &Plan) -> Vec<&Note> {
+    plan.warnings.iter().filter(|note| note.rule.as_str().starts_with("option-")).collect()
+}
+
+#[test]
+fn options_that_an_upgrade_turns_off_are_one_decision_with_one_diff() {
+    let situation = with_lines("3.6.18", "3.7.5", FIVE_OPTIONS);
+    let plan = situation.plan().unwrap();
+    let [note] = about_options(&plan)[..] else { panic!("{:?}", plan.warnings) };
+    assert!(plan.open_decisions().eq([note]), "{note:?}");
+    assert!(note.joined_fix().contains("settings = \"rewrite\""), "{note:?}");
+    let added: Vec<&str> = note.diff[2..].iter().filter_map(|line| line.strip_prefix('+')).collect();
+    let gates = "InitialCorruptCheck=true,CompactHashCheck=true,StopGRPCServiceOnDefrag=true,LeaseCheckpoint=true";
+    assert_eq!(added, [&format!("feature-gates: \"{gates}\""), "compaction-batch-limit: 500"]);
+
+    let saved: Plan = serde_json::from_slice(&serde_json::to_vec(&plan).unwrap()).unwrap();
+    assert!(plan_text(&saved, Style::plain(100)).contains("+compaction-batch-limit: 500"));
+    for cured in [with_lines("3.6.18", "3.7.5", &(added.join("\n") + "\n")), situation.with_rewrites()] {
+        assert_eq!(about_options(&cured.plan().unwrap()), [] as [&Note; 0]);
+    }
+}
+
+#[test]
+fn an_option_whose_loss_changes_nothing_needs_no_decision() {
+    for (from, to, lines) in [
+        ("3.6.18", "3.7.5", "experimental-initial-corrupt-check: false\n"),
+        ("3.6.18", "3.7.5", "discovery-proxy: http://proxy\n"),
+        ("3.5.37", "3.6.18", "enable-v2: false\nproxy: 'off'\nproxy-failure-wait: 5000\ndiscovery-fallback: proxy\n"),
+        ("3.4.45", "3.5.37", "debug: true\nlog-level: debug\n"),
+    ] {
+        let plan = with_lines(from, to, lines).plan().unwrap();
+        assert!(!about_options(&plan).is_empty() && plan.decisions().next().is_none(), "{lines}: {:?}", plan.warnings);
+    }
+}
+
+#[test]
+fn an_edit_that_quorate_cannot_make_is_described_as_a_whole() {
+    let variables = [
+        ("experimental-initial-corrupt-check", "true"),
+        ("experimental-enable-lease-checkpoint", "true"),
+        ("feature-gates", "CompactHashCheck=true"),
+    ];
+    let set = |situation: Situation, (name, value)| situation.option_from("m1", name, value, OptionSource::Environment);
+    let unreadable = variables.into_iter().fold(healthy("3.6.18").to("3.7.5"), set);
+    let edit = "write ETCD_FEATURE_GATES=CompactHashCheck=true,InitialCorruptCheck=true,LeaseCheckpoint=true instead of \
+                ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK, ETCD_EXPERIMENTAL_ENABLE_LEASE_CHECKPOINT and ETCD_FEATURE_GATES";
+    for situation in [unreadable.clone(), unreadable.with_rewrites()] {
+        let plan = situation.plan().unwrap();
+        let [note] = about_options(&plan)[..] else { panic!("{:?}", plan.warnings) };
+        assert!(note.is_decision() && note.joined_fix().contains(edit), "{note:?}");
+    }
+}
+
+#[test]
+fn a_diff_that_the_running_version_would_exit_on_is_not_for_editing_by_hand() {
+    let renamed = healthy("3.4.45").to("3.5.37").started_with("--experimental-backend-bbolt-freelist-type=array");
+    let refusal = renamed.plan().unwrap_err().remove(0);
+    let fix = refusal.joined_fix();
+    assert!(
+        !refusal.diff.is_empty() && fix.contains("add that once 3.5.37 is running") && !fix.contains("by hand"),
+        "{fix}"
+    );
 }

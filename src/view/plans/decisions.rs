@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::plan::model::{Note, Plan};
 use crate::units::{MemberName, RuleId};
-use crate::view::plans::merge::merged_notes;
+use crate::view::plans::merge::{merged_notes, write_diffs_of};
 use crate::view::terminal::page::{Page, Tone};
 
 #[derive(Serialize)]
@@ -15,6 +15,9 @@ pub(crate) struct DecisionEntry<'a> {
     member: Option<&'a MemberName>,
     text: String,
     accepted: bool,
+    /// The file changes that quorate would make if the spec allowed them, in `diff -u` format.
+    #[serde(skip_serializing_if = "<[_]>::is_empty")]
+    diff: &'a [String],
 }
 
 pub(in crate::view) fn entries(plan: &Plan) -> Vec<DecisionEntry<'_>> {
@@ -23,6 +26,7 @@ pub(in crate::view) fn entries(plan: &Plan) -> Vec<DecisionEntry<'_>> {
         member: note.member.as_ref(),
         text: note.paragraph().to_plain_text(),
         accepted: plan.is_accepted(&note.rule),
+        diff: &note.diff,
     });
     entries.collect()
 }
@@ -35,16 +39,19 @@ pub(super) fn plain_warnings(plan: &Plan) -> Vec<Note> {
 /// Returns the label and the text of each decision.
 pub(super) fn labeled(plan: &Plan) -> Vec<(&'static str, String)> {
     let decisions: Vec<Note> = plan.decisions().cloned().collect();
-    let line = |(text, note): (String, &Note)| {
-        let label = if plan.is_accepted(&note.rule) { "Accepted:" } else { "Decision:" };
-        (label, format!("{text} ({})", note.rule))
-    };
+    let line = |(text, note): (String, &Note)| (label(plan, note), format!("{text} ({})", note.rule));
     merged_notes(&decisions).into_iter().map(line).collect()
 }
 
+fn label(plan: &Plan, decision: &Note) -> &'static str {
+    if plan.is_accepted(&decision.rule) { "Accepted:" } else { "Decision:" }
+}
+
 pub(super) fn write_decisions(page: &mut Page, plan: &Plan) {
-    for (label, text) in labeled(plan) {
-        page.hanging(0, Tone::Bad, label, &text);
+    let decisions: Vec<Note> = plan.decisions().cloned().collect();
+    for (text, note) in merged_notes(&decisions) {
+        page.hanging(0, Tone::Bad, label(plan, note), &format!("{text} ({})", note.rule));
+        write_diffs_of(page, note, &decisions);
     }
 }
 

@@ -13,7 +13,7 @@ use crate::view::plans::actions::{
     Description, Marker, auth, certificates, describe, followers, keys, membership, moves, role_name, space, tools,
 };
 use crate::view::plans::first_member::pause_line;
-use crate::view::plans::merge::merged_notes;
+use crate::view::plans::merge::{merged_notes, write_diffs_of};
 use crate::view::plans::plan::{alone, last_line, mixed_versions, step_after_no_return, unresponsive, version_path};
 use crate::view::plans::stages;
 use crate::view::plans::stages::{is_downgrade, later_title};
@@ -472,9 +472,10 @@ fn write_notes(page: &mut Page, plan: &Plan) {
     let checks = checks.map(|check| format!("{} ({})", check.text, check.rule));
     let warnings = super::decisions::plain_warnings(plan);
     let notes = merged_notes(&warnings).into_iter().filter(|(_, note)| !note.is(PlanRule::ClientUrls));
-    let notes = notes.map(|(text, note)| format!("{text} ({})", note.rule));
-    for warning in checks.chain(notes) {
-        page.hanging(0, Tone::Warn, "Warning:", &warning);
+    checks.for_each(|warning| page.hanging(0, Tone::Warn, "Warning:", &warning));
+    for (text, note) in notes {
+        page.hanging(0, Tone::Warn, "Warning:", &format!("{text} ({})", note.rule));
+        write_diffs_of(page, note, &warnings);
     }
     super::decisions::write_decisions(page, plan);
     for note in &plan.notes {

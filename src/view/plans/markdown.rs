@@ -74,6 +74,12 @@ fn render(plan: &Plan, detail: Detail) -> String {
     if !warnings.is_empty() {
         page.callout("WARNING", &warnings);
     }
+    if detail > Detail::Nothing {
+        for diff in super::merge::merged_diffs(&plan.warnings) {
+            page.paragraph(&text(&format!("The edit on {}:", crate::units::listed(&diff.members))));
+            page.verbatim(&diff.lines.iter().map(|line| escape(line) + "\n").collect::<String>());
+        }
+    }
     for caution in cautions(plan) {
         page.callout("CAUTION", &[caution]);
     }

@@ -2,6 +2,8 @@
 
 use crate::plan::model::Note;
 use crate::units::{Fix, FixStep, MemberName, fix, listed};
+use crate::view::plans::step::diff_tone;
+use crate::view::terminal::page::{Page, Tone};
 
 /// Stands for a member's name in a merged text.
 const EACH: &str = "each member";
@@ -63,6 +65,42 @@ pub(super) fn merged_notes(notes: &[Note]) -> Vec<(String, &Note)> {
         merged.push((text, first));
     }
     merged
+}
+
+/// Returns each distinct diff once, with its members.
+pub(super) fn merged_diffs<'a>(problems: impl IntoIterator<Item = &'a Note>) -> Vec<MergedDiff<'a>> {
+    let with_diff = problems.into_iter().filter(|problem| !problem.diff.is_empty());
+    let merge = |group: Vec<&'a Note>| MergedDiff {
+        members: group.iter().filter_map(|problem| Some(problem.member.as_ref()?.as_str())).collect(),
+        lines: &group[0].diff,
+    };
+    group_by(with_diff, |problem| &problem.diff).into_iter().map(merge).collect()
+}
+
+pub(super) struct MergedDiff<'a> {
+    pub members: Vec<&'a str>,
+    pub lines: &'a [String],
+}
+
+/// Members are named only where their diffs differ.
+pub(super) fn write_diffs(page: &mut Page, diffs: &[MergedDiff<'_>]) {
+    for diff in diffs {
+        page.blank();
+        if diffs.len() > 1 && !diff.members.is_empty() {
+            page.text(4, Tone::Faint, &format!("on {}:", listed(&diff.members)));
+        }
+        diff.lines.iter().for_each(|line| page.verbatim(6, diff_tone(line), line));
+    }
+}
+
+/// Writes the diffs of a note that has just been shown, and sets them apart from what follows.
+pub(super) fn write_diffs_of(page: &mut Page, shown: &Note, notes: &[Note]) {
+    let diffs =
+        merged_diffs(notes.iter().filter(|note| note.rule == shown.rule && note.paragraph() == shown.paragraph()));
+    write_diffs(page, &diffs);
+    if !diffs.is_empty() {
+        page.blank();
+    }
 }
 
 fn generalized(fix: &Fix, member: &str) -> Fix {

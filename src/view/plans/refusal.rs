@@ -3,8 +3,7 @@
 use crate::erased::Order as _;
 use crate::plan::model::Refusal;
 use crate::units::{Fix, Problem, RuleId, abridged, fix};
-use crate::view::plans::merge::{Merged, group_by, merge};
-use crate::view::plans::step::diff_tone;
+use crate::view::plans::merge::{Merged, group_by, merge, merged_diffs, write_diffs};
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::count;
 
@@ -74,10 +73,7 @@ fn write_finding(page: &mut Page, refusals: &[&Refusal]) {
     }
     write_details(page, first.rule.as_str());
     write_merged(page, Tone::Strong, "Fix:", &merged(Refusal::joined_fix));
-    for diff in distinct(refusals.iter().map(|refusal| &refusal.diff).filter(|diff| !diff.is_empty())) {
-        page.blank();
-        diff.iter().for_each(|line| page.verbatim(6, diff_tone(line), line));
-    }
+    write_diffs(page, &merged_diffs(refusals.iter().copied()));
 }
 
 fn distinct<T: PartialEq>(items: impl Iterator<Item = T>) -> Vec<T> {

@@ -7,12 +7,12 @@ use crate::knowledge::{ConfigRuleKind, Knowledge};
 use crate::plan::base::findings::Findings;
 use crate::plan::preconditions::checks::options::describe_source;
 use crate::plan::rules::PlanRule;
-use crate::settings::{line_to_write, type_wanted};
+use crate::settings::{is_default, line_to_write, type_wanted};
 use crate::spec::model::Cluster;
 use crate::units::{Problem, Version};
 
 /// Warns about config file entries that have no effect, lose their effect, or gain one. The last two are refused if the
-/// entry controls access. `facts` describes the member as it will start on `to`.
+/// entry controls access, and any other loss is a decision. `facts` describes the member as it will start on `to`.
 pub fn check(
     cluster: &Cluster,
     member: &SurveyedMember<'_>,
@@ -62,15 +62,19 @@ pub fn check(
             }
         };
         let seen = format!("{} is set {}; {what}", option.name, describe_source(option, member));
-        match guards.zip(fix) {
-            Some((guards, fix)) => {
+        let has_effect = [present, to].into_iter().all(|version| !is_default(option, version, knowledge));
+        match (guards, fix) {
+            (None, Some(fix)) if reads(present) && has_effect => {
+                findings.rule(PlanRule::OptionTurnedOff).member(member.view).warn(Problem::observed(seen).fix(fix));
+            }
+            (Some(guards), Some(fix)) => {
                 let must = format!("a version change must not silently change access control. {guards}");
                 findings
                     .rule(PlanRule::OptionThatGuards)
                     .member(member.view)
                     .refuse(Problem::observed(seen).expected(must).fix(fix));
             }
-            None => findings.rule(PlanRule::OptionWithoutEffect).member(member.view).warn(seen),
+            _ => findings.rule(PlanRule::OptionWithoutEffect).member(member.view).warn(seen),
         }
     }
 }

@@ -5,6 +5,7 @@ pub(crate) mod backup;
 pub(crate) mod config_keys;
 pub(crate) mod declared;
 pub(crate) mod disk_space;
+mod dropped_options;
 pub(crate) mod external;
 pub(crate) mod gateway;
 pub(crate) mod health;

@@ -3,20 +3,21 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use crate::diff::obsolete::newer_form;
 use crate::facts::inventory::{MemberFacts, OptionFact, OptionSource};
 use crate::facts::peer_identity;
 use crate::facts::survey::SurveyedMember;
-use crate::knowledge::{ConfigRule, ConfigRuleKind, Effect, FlagState, Knowledge, LooksAt, Replacement, YamlType};
+use crate::knowledge::{ConfigRule, ConfigRuleKind, Effect, Knowledge, LooksAt, Replacement, YamlType};
 use crate::plan::base::findings::{Findings, names_with_verb};
 use crate::plan::base::transition;
 use crate::plan::base::transition::Transition;
+use crate::plan::model::{Note, Refusal};
 use crate::plan::preconditions::checks::declared::wrong_values;
+use crate::plan::preconditions::checks::dropped_options::DroppedOptions;
 use crate::plan::preconditions::checks::{config_keys, next_options};
 use crate::plan::preconditions::preparation::settings;
 use crate::plan::preconditions::preparation::settings::option_turned_off;
 use crate::plan::rules::{FactRule, PlanRule};
-use crate::settings::{FEATURE_GATES, Rewrite, UnrewritableOption, gates, line_to_write, older_form};
+use crate::settings::{FEATURE_GATES, Rewrite, gates};
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::{Problem, Version};
 
@@ -31,33 +32,16 @@ pub fn check(
     let before = findings.refusals.len();
     let mut options = 0;
     for member in members.iter().filter(|member| path.left.contains(&member.view.name)) {
-        let rewrite = || settings::proposed(cluster, path, member, knowledge);
-        let check = |rewritten: Option<&Rewrite>, findings: &mut Findings| {
-            check_member(cluster, path, knowledge, member, rewritten, findings)
-        };
         if cluster.rollout.settings == SettingsPolicy::Rewrite {
-            options += check(rewrite().as_ref(), findings);
+            let rewritten = settings::proposed(cluster, path, member, knowledge);
+            options += check_member(cluster, path, knowledge, member, rewritten.as_ref(), findings);
             continue;
         }
-        let first = findings.refusals.len();
-        options += check(None, findings);
-        // Suggest a rewrite only for a refusal that it resolves, and if a step would perform it.
-        let has_step = path.from != path.to || !next_options::refusals(cluster, member, knowledge).is_empty();
-        let is_refused = findings.refusals.len() > first && has_step;
-        let Some(rewritten) = is_refused.then(rewrite).flatten() else { continue };
-        let mut remaining = Findings::default();
-        check(Some(&rewritten), &mut remaining);
-        let is_resolved_by_rewrite = |index: &usize| {
-            let refusal = &findings.refusals[*index];
-            !remaining.refusals.iter().any(|other| other.rule == refusal.rule && other.observed == refusal.observed)
-        };
-        if let Some((index, change)) =
-            (first..findings.refusals.len()).rfind(is_resolved_by_rewrite).zip(rewritten.change)
-        {
-            let instead = "; or set settings = \"rewrite\" in the `rollout` block to have quorate edit the file as shown \
-                 during the member's step, and revert the edit on rollback";
-            findings.propose(index, instead, change.diff());
-        }
+        let mut own = Findings::default();
+        options += check_member(cluster, path, knowledge, member, None, &mut own);
+        offer_rewrite(cluster, path, knowledge, member, &mut own);
+        findings.refusals.extend(own.refusals);
+        findings.warnings.extend(own.warnings);
     }
     if findings.refusals.len() == before && options > 0 {
         findings.pass(
@@ -69,6 +53,59 @@ pub fn check(
                 FactRule::OptionsAccepted,
                 format!("the options are tested against the flag parser of {} before any member is stopped", path.to),
             );
+        }
+    }
+}
+
+/// Names `settings = "rewrite"` in those of a member's findings that it resolves, and shows its diff once.
+fn offer_rewrite(
+    cluster: &Cluster,
+    path: &Transition,
+    knowledge: &Knowledge,
+    member: &SurveyedMember<'_>,
+    findings: &mut Findings,
+) {
+    const OFFER: &str = "set settings = \"rewrite\" in the `rollout` block to have quorate edit the file as shown during the \
+                         member's step, and revert the edit on rollback";
+    let Some(facts) = member.facts().map(settings::at_start) else { return };
+    let dropped = DroppedOptions::find(member, &facts, path, knowledge);
+    if findings.refusals.is_empty() && dropped.is_empty() {
+        return;
+    }
+    let has_step = path.from != path.to || !next_options::refusals(cluster, member, knowledge).is_empty();
+    let Some(rewritten) = settings::proposed(cluster, path, member, knowledge).filter(|_| has_step) else { return };
+    let Some(change) = &rewritten.change else { return };
+    let after_rewrite = |path: &Transition| {
+        let mut remaining = Findings::default();
+        check_member(cluster, path, knowledge, member, Some(&rewritten), &mut remaining);
+        remaining
+    };
+
+    // Where the diff is the whole edit, it takes the place of every other advice for these files.
+    let is_whole = !dropped.is_empty() && DroppedOptions::find(member, &rewritten.after, path, knowledge).is_empty();
+    let one_fix = is_whole.then(|| {
+        let restart = Transition::restart(current_version(member, path), [member.view.name.clone()].into());
+        format!("{OFFER}; or {}", dropped.by_hand(change, after_rewrite(&restart).refusals.is_empty()))
+    });
+    let remaining = after_rewrite(path);
+    let is_resolved = |problem: &&mut Refusal| {
+        let mut others = remaining.refusals.iter().chain(&remaining.warnings);
+        !others.any(|other| other.rule == problem.rule && other.observed == problem.observed)
+    };
+    let is_about_option =
+        |note: &&mut Note| note.is(PlanRule::OptionTurnedOff) || note.is(PlanRule::OptionWithoutEffect);
+    let refusals: Vec<_> = findings.refusals.iter_mut().filter(is_resolved).collect();
+    let notes: Vec<_> = findings.warnings.iter_mut().filter(is_about_option).filter(is_resolved).collect();
+    // A refused plan shows no warnings, so each list needs the diff.
+    for mut resolved in [refusals, notes] {
+        for problem in &mut resolved {
+            match &one_fix {
+                Some(fix) => problem.set_fix(fix.into()),
+                None => problem.extend_fix(format!("; or {OFFER}")),
+            }
+        }
+        if let Some(last) = resolved.pop() {
+            last.diff.extend(change.diff());
         }
     }
 }
@@ -89,10 +126,7 @@ pub(super) fn check_member(
         None => settings::at_start(facts),
     };
     config_keys::check(cluster, member, &at_start, current_version(member, path), &path.to, knowledge, findings);
-    for option in at_start.options.iter().filter(|option| option.effective || !is_in_file(option)) {
-        let not_rewritable = rewritten.and_then(|rewrite| why_not_rewritable(option, rewrite));
-        flag(option, path, member, &at_start, not_rewritable, knowledge, findings);
-    }
+    DroppedOptions::find(member, &at_start, path, knowledge).report(rewritten, findings);
     if let Some(change) = rewritten.and_then(|rewrite| rewrite.change.as_ref()) {
         let files: Vec<&str> = change.files.iter().map(|file| file.path.as_str()).collect();
         let text = format!(
@@ -138,141 +172,12 @@ pub fn check_file(member: &SurveyedMember<'_>, back_to: &Version, knowledge: &Kn
     }
 }
 
-/// Returns why quorate cannot rewrite the option, if it cannot.
-fn why_not_rewritable<'r>(option: &OptionFact, rewrite: &'r Rewrite) -> Option<&'r str> {
-    let is_match = |unfit: &&UnrewritableOption| unfit.option == option.name && unfit.source == option.source;
-    rewrite.unfit.iter().find(is_match).map(|unfit| unfit.why.as_str())
-}
-
-fn is_in_file(option: &OptionFact) -> bool {
+pub(super) fn is_in_file(option: &OptionFact) -> bool {
     matches!(option.source, OptionSource::ConfigFile { .. })
 }
 
-fn flag(
-    option: &OptionFact,
-    path: &Transition,
-    member: &SurveyedMember<'_>,
-    facts: &MemberFacts,
-    not_rewritable: Option<&str>,
-    knowledge: &Knowledge,
-    findings: &mut Findings,
-) {
-    let FlagState::Absent { gone_after, comes_with, instead, guards, advice } =
-        knowledge.flag_state(&option.name, &path.to)
-    else {
-        return;
-    };
-    // An empty value counts as unset, as in etcd's sample config file. An empty argument still makes the server exit.
-    let is_empty = option.value.trim().is_empty();
-    if is_empty && option.source != OptionSource::Argument {
-        return;
-    }
-    // If the running version does not recognize the option either, it already has no effect and the rung changes
-    // nothing.
-    let known_to_running = member.etcd().is_none_or(|etcd| {
-        !matches!(knowledge.flag_state(&option.name, &etcd.server_version), FlagState::Absent { .. })
-    });
-    let location = describe_source(option, member);
-    let added_in = if path.is_downgrade() { comes_with } else { None };
-    let since = match (gone_after, added_in) {
-        (_, Some(first)) => format!(" (added in {first})"),
-        (Some(last), None) => format!(" (last supported in {last})"),
-        (None, None) => String::new(),
-    };
-    let unguarded = if has_equivalent_replacement(option, instead, facts) { None } else { guards };
-    let other = if is_empty {
-        Vec::new()
-    } else if path.is_downgrade() {
-        older_form(&option.name, &option.value, &path.to, knowledge).into_iter().flatten().collect()
-    } else {
-        newer_form(option, instead, facts)
-    };
-    let present = current_version(member, path);
-    let instead = removed_option_hint(option, &other, present, &path.to, knowledge);
-    let advice = match advice {
-        Some(advice) if !path.is_downgrade() => format!(" ({})", advice.trim_end_matches('.')),
-        _ => String::new(),
-    };
-    let not_rewritable = not_rewritable.map_or_else(String::new, |why| format!(" (quorate cannot change it: {why})"));
-    let next_step = if knowledge.flag(&option.name).is_some_and(|flag| flag.stays_on) {
-        format!(
-            "do not restart the member before its upgrade ({present} does not start without this option once it has \
-             used it), and plan again"
-        )
-    } else if !known_to_running {
-        "do not restart the member until then".to_owned()
-    } else {
-        format!("restart the member on {present}, then plan again")
-    };
-    match option.source {
-        OptionSource::Argument => findings.rule(PlanRule::OptionRemoved).member(member.view).refuse(
-            Problem::observed(format!("--{} is set {location}", option.name))
-                .expected(format!("{} does not recognize this option{since} and would exit with code 2", path.to))
-                .fix(format!("{instead}{advice}{not_rewritable}; {next_step}")),
-        ),
-        OptionSource::Environment | OptionSource::ConfigFile { .. } if known_to_running && unguarded.is_some() => {
-            findings.rule(PlanRule::OptionThatGuards).member(member.view).refuse(
-                Problem::observed(format!("{} is set {location}", option.name))
-                    .expected(format!(
-                        "{} does not recognize this option{since} and silently ignores it. {}",
-                        path.to,
-                        unguarded.unwrap_or_default()
-                    ))
-                    .fix(format!("{instead}{advice}{not_rewritable}; {next_step}")),
-            );
-        }
-        OptionSource::Environment | OptionSource::ConfigFile { .. } if known_to_running => {
-            findings.rule(PlanRule::OptionWithoutEffect).member(member.view).warn(format!(
-                "{} is set {location}; {} does not recognize it{since} and silently ignores it: \
-                 {instead}{advice}{not_rewritable}",
-                option.name, path.to
-            ))
-        }
-        OptionSource::Environment | OptionSource::ConfigFile { .. } => {}
-    }
-}
-
-/// Returns whether the option's replacement is already set to an equivalent value.
-fn has_equivalent_replacement(option: &OptionFact, instead: Option<&Replacement>, facts: &MemberFacts) -> bool {
-    let Some(Replacement::Options { set, .. }) = instead else { return false };
-    set.iter().all(|(name, value)| {
-        let wanted = value.replace("{value}", &option.value);
-        facts.option(name).is_some_and(|existing| existing.value == wanted)
-    })
-}
-
-/// Returns the hint for an option that the target version does not recognize. The running version may not recognize the
-/// replacement, and a member restarted with it would fail to start.
-fn removed_option_hint(
-    option: &OptionFact,
-    replacements: &[(String, String)],
-    current_version: &Version,
-    to: &Version,
-    knowledge: &Knowledge,
-) -> String {
-    if replacements.is_empty() {
-        return "remove it".to_owned();
-    }
-    let text = if is_in_file(option) {
-        let lines: Result<Vec<_>, _> =
-            replacements.iter().map(|(name, value)| line_to_write(name, value, to, knowledge)).collect();
-        match lines {
-            Ok(lines) => lines.join(" and "),
-            Err(why) => return format!("remove it ({why})"),
-        }
-    } else {
-        replacements.iter().map(|(name, value)| format!("--{name}={value}")).collect::<Vec<_>>().join(" ")
-    };
-    let accepts = |name: &str| !matches!(knowledge.flag_state(name, current_version), FlagState::Absent { .. });
-    if replacements.iter().all(|(name, _)| accepts(name)) {
-        format!("write {text} instead")
-    } else {
-        format!("remove it ({current_version} does not accept {text}, so add that once {to} is running)")
-    }
-}
-
 /// Returns the member's version at the start of the rung.
-fn current_version<'a>(member: &SurveyedMember<'a>, path: &'a Transition) -> &'a Version {
+pub(super) fn current_version<'a>(member: &SurveyedMember<'a>, path: &'a Transition) -> &'a Version {
     let running = member.etcd().map(|etcd| &etcd.server_version);
     running.or_else(|| member.facts()?.binary.version.as_ref()).unwrap_or(&path.from)
 }
@@ -428,7 +333,7 @@ fn violations(
                 _ => None,
             })
             .collect(),
-        // These are reported for each option, with its location (`option-without-effect`, `option-that-guards`).
+        // These are reported for each option, with its location (`dropped_options.rs`).
         ConfigRuleKind::UnknownConfigKeys {}
         | ConfigRuleKind::ConfigKeysGuard { .. }
         | ConfigRuleKind::UnknownEnvironment {} => Vec::new(),
