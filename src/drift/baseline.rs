@@ -162,9 +162,7 @@ impl Baseline {
                 None => are_all_healthy = false,
             }
         }
-        if are_all_healthy {
-            self.failed = None;
-        }
+        self.failed.take_if(|failed| are_all_healthy && !failed.left_healthy);
     }
 
     /// Returns each member with the peer URL that it had.

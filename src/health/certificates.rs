@@ -74,6 +74,14 @@ pub(crate) fn mismatch<'a>(survey: &Survey<'a>, member: &SurveyedMember<'a>) -> 
         .then_some(Mismatch::TrustsNoPeer { ca_file })
 }
 
+/// Whether all members would accept each other if they started with the files that they have now.
+pub(crate) fn files_agree(survey: &Survey<'_>) -> bool {
+    survey.members.iter().all(|member| {
+        let is_usable = file(member, "peer-cert-file").is_some() && mismatch(survey, member).is_none();
+        is_usable && survey.members.iter().all(|verifier| trusts(verifier, member) == Some(true))
+    })
+}
+
 /// Finds why a running member would not get back to its peers with the files that it has now.
 pub(crate) fn at_next_start(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<Problem> {
     const EXPECTED: &str = "a restarted member and its running peers accept each other's certificates";
@@ -85,8 +93,8 @@ pub(crate) fn at_next_start(survey: &Survey<'_>, member: &SurveyedMember<'_>) ->
     {
         let peers = listed(vitals.rejected_by.iter().map(MemberName::as_str));
         let observed = format!("the CA that {peers} loaded at the start has not issued {}", identity.certificate);
-        let fix = "restart no single member. Put the previous CA and certificates back, and then rotate the CA in steps. \
-                   Or, if all hosts have the new CA, restart etcd on all of them at once, and give the clients new certificates";
+        let fix =
+            "restart no single member. Put the previous CA and certificates back, and then rotate the CA in steps";
         return Some(Problem::new(EXPECTED, observed).about("peer-cert-file").fix(fix));
     }
     let Mismatch::TrustsNoPeer { ca_file } = mismatch(survey, member)? else { return None };

@@ -15,7 +15,10 @@ pub(super) fn causes(survey: &Survey<'_>, explained: &[Cause]) -> Vec<Cause> {
         own.any(|cause| {
             matches!(
                 cause.kind,
-                CauseKind::CertificateExpired | CauseKind::CertificateNotYetValid | CauseKind::CertificateMismatch
+                CauseKind::CertificateExpired
+                    | CauseKind::CertificateNotYetValid
+                    | CauseKind::CertificateMismatch
+                    | CauseKind::CaNotLoaded
             )
         })
     };

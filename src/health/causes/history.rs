@@ -4,9 +4,12 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Cause, CauseKind, Cure, CureAction, CureStep, DiagnosisInput, HostAction};
-use crate::facts::profile::Profile;
+use super::{Cause, CauseKind, Cure, CureAction, CureStep, HostAction, Symptom, healthy_profile};
+use crate::facts::inventory::Inventory;
+use crate::facts::profile::{Facet, Profile};
+use crate::facts::survey::Survey;
 use crate::health::causes::RepairCommand;
+use crate::spec::model::Cluster;
 use crate::units::{Invocation, MemberName, Sha256, quorate};
 
 #[derive(Debug, Clone, Default)]
@@ -34,43 +37,100 @@ pub(crate) struct FailedCommand {
     pub reason: String,
     /// The [`situation`] that it left.
     pub situation: Sha256,
+    /// All members were healthy afterwards, so their health does not show that its error is gone.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub left_healthy: bool,
 }
 
-/// Returns a digest that changes with the spec, the causes, or anything in the profile of a member that is down.
-pub(crate) fn situation(
-    cluster: &crate::spec::model::Cluster,
-    inventory: &crate::facts::inventory::Inventory,
-    causes: &[Cause],
-) -> Sha256 {
-    let kinds: Vec<_> = causes.iter().map(|cause| (cause.kind, &cause.members)).collect();
-    let members = causes.iter().flat_map(|cause| &cause.members).filter_map(|name| inventory.member(name));
-    let down = members.filter(|view| view.etcd.known().is_none());
-    let profiles: Vec<_> = down.filter_map(|view| Some(&view.host.known()?.vitals.profile)).collect();
+impl FailedCommand {
+    pub fn new(args: Vec<String>, reason: String, cluster: &Cluster, inventory: &Inventory, causes: &[Cause]) -> Self {
+        let survey = Survey::from_inventory(inventory);
+        let left_healthy = survey.members.iter().all(|member| healthy_profile(&survey, member).is_some());
+        Self { args, reason, situation: situation(cluster, inventory, causes), left_healthy }
+    }
+
+    /// Whether a step of a cure for this kind of cause would run the command again. `args` also has what the plan has chosen and
+    /// what the user has accepted.
+    fn is_repeated_by(&self, step: &CureStep, kind: CauseKind) -> bool {
+        let CureAction::Command { args } = &step.action else { return false };
+        let (Some((command, options)), Some((failed, failed_options))) = (args.split_first(), self.args.split_first())
+        else {
+            return false;
+        };
+        if command != failed {
+            return false;
+        }
+        match command.as_str() {
+            // A replacement that has failed after the removal goes on without its option.
+            "apply" if options.is_empty() => {
+                kind == CauseKind::NotAdded || failed_options.iter().all(|option| !option.starts_with("-replace="))
+            }
+            // Another stored backup is other advice. Any other way to name the data may mean the same as before.
+            "restore" => {
+                let is_other_backup = |arg: &String| {
+                    arg.starts_with(|first: char| first.is_ascii_digit()) && !failed_options.contains(arg)
+                };
+                kind == CauseKind::UnfinishedRun || !options.iter().any(is_other_backup)
+            }
+            _ => options.iter().all(|option| failed_options.contains(option)),
+        }
+    }
+}
+
+/// Returns a digest that changes with the spec, the causes, or the setup of a member that is down.
+fn situation(cluster: &Cluster, inventory: &Inventory, causes: &[Cause]) -> Sha256 {
+    let lasting = causes.iter().filter(|cause| is_found_again(cause.kind));
+    let kinds: Vec<_> = lasting.map(|cause| (cause.kind, &cause.members)).collect();
+    let mut down = Vec::new();
+    for view in cluster.members.iter().filter_map(|member| inventory.member(&member.name)) {
+        if view.etcd.known().is_none() {
+            let mut profile = view.host.known().map(|host| host.vitals.profile.clone()).unwrap_or_default();
+            // These come and go with the process of a member that restarts in a loop.
+            profile.forget(&[Facet::Limit, Facet::Environment]);
+            down.push((&view.name, profile));
+        }
+    }
     let addresses: Vec<_> = cluster.members.iter().map(|member| &member.address).collect();
-    let parts = (&cluster.version, &cluster.settings, addresses, kinds, profiles);
+    let parts = (&cluster.version, &cluster.settings, addresses, kinds, down);
     Sha256::of(&serde_json::to_vec(&parts).unwrap_or_default())
 }
 
-/// A command that has failed would fail again, unless a step before it changes something.
-pub(super) fn avoid_repetition(input: &DiagnosisInput<'_>, causes: &mut [Cause]) {
-    let Some(failed) = &input.history.failed else { return };
-    if failed.situation != situation(input.cluster, input.inventory, causes) {
+/// Whether every observation of an unchanged cluster finds the cause. Some depend on the moment, and others on lookups that are
+/// not made at the end of a run.
+fn is_found_again(kind: CauseKind) -> bool {
+    use CauseKind as Kind;
+    let depends_on_moment = kind.is_unexplained()
+        || matches!(kind, Kind::Stopped | Kind::NoLeader | Kind::NotReplicating | Kind::RepeatedElections);
+    let is_about_history = [Symptom::NoCluster, Symptom::WrongCluster, Symptom::DataLost]
+        .into_iter()
+        .any(|symptom| kind.explains(symptom));
+    let needs_lookup = matches!(kind, Kind::DataDiffers | Kind::SpecOutdated | Kind::StaleVoters | Kind::CaNotLoaded);
+    !(depends_on_moment || is_about_history || needs_lookup)
+}
+
+/// A command that has failed would fail again, unless something changes first. A second call changes only the cures that are new.
+pub(crate) fn avoid_repetition(cluster: &Cluster, inventory: &Inventory, failed: &FailedCommand, causes: &mut [Cause]) {
+    if failed.situation != situation(cluster, inventory, causes) {
         return;
     }
-    let repeated = CureAction::Command { args: failed.args.clone() };
-    let plain_apply = CureStep::apply([]).action;
-    let was_apply = failed.args.first().is_some_and(|command| command == "apply");
+    let down = cluster.members.iter().map(|member| &member.name);
+    let down: Vec<&MemberName> =
+        down.filter(|name| inventory.member(name).is_some_and(|view| view.etcd.known().is_none())).collect();
+    let lists_backups = CureStep::command(quorate!("backup", "list"));
     for cause in causes {
-        // A replacement that has failed after the removal goes on without its option.
-        let continues = was_apply && cause.kind == CauseKind::NotAdded;
-        for cure in &mut cause.cures {
-            if cure
-                .steps
-                .first()
-                .is_some_and(|step| step.action == repeated || (continues && step.action == plain_apply))
-            {
-                let text = format!("remove what made the last attempt fail ({})", failed.reason);
-                cure.steps.insert(0, CureStep::on_hosts(HostAction::ReadLog, &cause.members, text));
+        let members = if cause.members.is_empty() { down.clone() } else { cause.members.iter().collect() };
+        let text = format!("remove what made the last attempt fail ({})", failed.reason);
+        let remove_error = CureStep::on_hosts(HostAction::ReadLog, members, text);
+        for Cure { steps, .. } in cause.cures.iter_mut().filter(|cure| !cure.steps.contains(&remove_error)) {
+            let Some(position) = steps.iter().position(|step| failed.is_repeated_by(step, cause.kind)) else {
+                continue;
+            };
+            if steps[..position].iter().all(|step| *step == lists_backups) {
+                steps.insert(0, remove_error.clone());
+            } else if steps[position].purpose.is_none() {
+                // The steps before it may be what the last attempt lacked.
+                steps[position] =
+                    steps[position].clone().for_purpose(&format!("again (it has failed: {})", failed.reason));
             }
         }
     }

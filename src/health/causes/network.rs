@@ -1,5 +1,7 @@
 //! Causes between members that run: certificates, broken links, and repeated elections.
 
+use std::collections::BTreeSet;
+
 use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, names};
 use crate::erased::Order as _;
 use crate::facts::inventory::Validity;
@@ -53,6 +55,36 @@ fn invalid_certificates(
         "add a `certificates` block with the CA and its key".to_owned(),
     );
     Some(cause.cure(Cure::of([block, CureStep::apply([])])).cure(Cure::of([by_hand]).when("without the CA's key")))
+}
+
+/// Every host has a new CA and certificates from it, but some processes still trust the previous one. They live on the connections
+/// that they have, so one that restarted alone would be cut off.
+pub(super) fn replaced_ca(survey: &Survey<'_>) -> Option<Cause> {
+    let mut involved = BTreeSet::new();
+    let mut outdated = BTreeSet::new();
+    for member in &survey.members {
+        for peer in member.host()?.vitals.rejected_by.iter().filter_map(|name| survey.member(name)) {
+            if !peer.host()?.vitals.has_loaded_peer_authorities {
+                involved.extend([&member.view.name, &peer.view.name]);
+                outdated.insert(&peer.view.name);
+            }
+        }
+    }
+    if outdated.is_empty() || !certificates::files_agree(survey) {
+        return None;
+    }
+    let hosts = names(outdated.iter().copied());
+    let together = if outdated.len() > 1 { " at the same time" } else { "" };
+    let text = format!("restart etcd on {hosts}{together}");
+    let restart = CureStep::on_hosts(HostAction::Restart, outdated.iter().copied(), text);
+    let risk = "Writes pause until a quorum is back. If the clients' CA was replaced too, they need new certificates.";
+    let text = "put the previous CA and certificates back, restart any member that has started since, and rotate the CA in steps";
+    let revert = CureStep::on_hosts(HostAction::FixCertificates, involved.iter().copied(), text);
+    let cause = Cause::new(CauseKind::CaNotLoaded, involved.into_iter().cloned().collect())
+        .evidence([format!("the CA that {hosts} loaded at the start has not issued the peer certificates on disk")])
+        .cure(Cure::of([restart]).when("to use the new CA").risk(risk))
+        .cure(Cure::of([revert]).when("if clients must not be interrupted"));
+    Some(cause.affecting_others(true))
 }
 
 /// Finds the members that are out of touch with their peers, and whose files show why.

@@ -1,7 +1,9 @@
 //! Plans the commands that a diagnosis suggests, so that none is offered that would be refused.
 //!
-//! The planners run until they ask for a download or a slow lookup. They report whatever else stands in the way before that.
+//! Nothing is downloaded or looked up for that. A later stage can refuse the whole of an `apply`, so its planner goes on as if
+//! every release were available and every lookup had found nothing. The other planners run until their first need.
 
+use crate::facts::inventory::Inventory;
 use crate::health::causes::{Cause, CauseKind, Cure, CureAction, CureStep, RepairCommand, cause_of};
 use crate::plan::base::input::Input;
 use crate::plan::changes::certificates;
@@ -9,18 +11,18 @@ use crate::plan::changes::maintenance::{self, Job};
 use crate::plan::commands::apply::{self, ApplyRequest};
 use crate::plan::commands::correct_voters;
 use crate::plan::commands::recover::{self, RecoveryRequest};
-use crate::plan::model::Refusal;
+use crate::plan::model::{PinnedBinary, Refusal, ReleasePin};
 use crate::plan::preconditions::needs::{Gathered, Lookup, Need, NoPlan, PlanResult, ProofVerdict};
 use crate::plan::rules::PlanRule;
 use crate::spec::model::{Cluster, SettingsPolicy};
-use crate::units::{MemberName, SpecEdit, fix};
+use crate::units::{Bytes, MemberName, Sha256, SpecEdit, Verification, Version, fix};
 
 /// The caller makes the first. The others can only add refusals.
 const SKIPPED_LOOKUPS: [Lookup; 3] = [Lookup::NewMembers, Lookup::PeerNames, Lookup::Packages];
 const MAX_PRECONDITIONS: usize = 2;
 
 pub(crate) struct AdvicePlanner<'a> {
-    /// Its inventory has only the members that are declared present.
+    /// Its inventory has the absent members only if they were observed.
     pub input: Input<'a>,
     pub apply: ApplyRequest<'a>,
     /// See [`RecoveryRequest::forced`].
@@ -74,26 +76,36 @@ impl AdvicePlanner<'_> {
     /// Returns `None` if the observation lacks what the real command would see.
     fn cluster(&self) -> Option<Cluster> {
         let Input { cluster, inventory, .. } = self.input;
-        let lists = inventory.members.iter().filter_map(|view| view.etcd.known());
-        let mut entries = lists.flat_map(|etcd| etcd.members.iter());
-        let has_other_entry =
-            entries.any(|entry| cluster.members.iter().all(|member| member.name.as_str() != entry.name));
-        let needs_absent_hosts = has_other_entry && !cluster.absent.is_empty();
+        let has_absent_hosts = cluster.absent.iter().all(|member| inventory.member(&member.name).is_some());
+        let needs_absent_hosts = !has_absent_hosts && may_list_absent_member(cluster, inventory);
         let lacks_certificates = cluster.certificates.is_some() && self.apply.certificates.is_none();
         if needs_absent_hosts || lacks_certificates || inventory.access() != cluster.runtime.best_access() {
             return None;
         }
+        let absent = if has_absent_hosts { cluster.absent.clone() } else { Vec::new() };
         // Users change last, and never hold up a repair.
-        Some(Cluster { absent: Vec::new(), auth: None, updates_kubeadm: false, ..cluster.clone() })
+        Some(Cluster { absent, auth: None, updates_kubeadm: false, ..cluster.clone() })
     }
 
     fn refusals(&self, cluster: &Cluster, command: &RepairCommand) -> Vec<Refusal> {
         let mut gathered = Gathered { met: SKIPPED_LOOKUPS.map(Need::Lookup).into(), ..Gathered::default() };
         gathered.verdicts.extend(cluster.members.iter().map(|member| (member.name.clone(), ProofVerdict::Served)));
         let input = Input { cluster, ..self.input };
-        let mut refusals = match self.plan(&input, command, &gathered) {
-            Err(NoPlan::Refused(refusals)) => refusals,
-            _ => Vec::new(),
+        // What follows from an image cannot be told without it.
+        let may_assume = matches!(command, RepairCommand::Apply { .. }) && !cluster.runtime.uses_images();
+        let mut refusals = loop {
+            match self.plan(&input, command, &gathered) {
+                Err(NoPlan::Refused(refusals)) => break refusals,
+                Err(NoPlan::Needs(needs)) if may_assume && needs.iter().all(can_be_assumed) => {
+                    for need in needs {
+                        if let Need::Release(version, arch) = &need {
+                            gathered.releases.push(assumed_release(input.inventory, version, arch));
+                        }
+                        gathered.met.push(need);
+                    }
+                }
+                Err(NoPlan::Needs(_)) | Ok(_) => break Vec::new(),
+            }
         };
         // The choice of a survivor needs the WALs, which only `recover` reads.
         refusals.retain(|refusal| !refusal.is(PlanRule::ReleaseAvailable) && !refusal.is(PlanRule::SurvivorFound));
@@ -126,6 +138,8 @@ impl AdvicePlanner<'_> {
     }
 
     fn plan(&self, input: &Input<'_>, command: &RepairCommand, gathered: &Gathered) -> PlanResult {
+        let present = input.inventory.without_absent(self.input.cluster);
+        let of_present = &Input { inventory: &present, ..*input };
         match command {
             RepairCommand::Apply { replace } => apply::plan(input, &ApplyRequest { replace, ..self.apply }, gathered),
             RepairCommand::Recover { from, lost } => {
@@ -133,9 +147,38 @@ impl AdvicePlanner<'_> {
                 let request = RecoveryRequest { from: from.clone(), lost: lost.clone(), forced, ..Default::default() };
                 recover::decide(input, &request, gathered)
             }
-            RepairCommand::Compact => maintenance::decide(input, Job::Defrag { compact: true }, gathered),
-            RepairCommand::CorrectVoters => correct_voters::decide(input, gathered),
+            RepairCommand::Compact => maintenance::decide(of_present, Job::Defrag { compact: true }, gathered),
+            RepairCommand::CorrectVoters => correct_voters::decide(of_present, gathered),
         }
+    }
+}
+
+/// Whether the member list may still have a member that is declared absent, whose host a plan would then observe.
+pub(crate) fn may_list_absent_member(cluster: &Cluster, inventory: &Inventory) -> bool {
+    let lists = inventory.members.iter().filter_map(|view| view.etcd.known());
+    let mut entries = lists.flat_map(|etcd| etcd.members.iter());
+    !cluster.absent.is_empty()
+        && entries.any(|entry| cluster.members.iter().all(|member| member.name.as_str() != entry.name))
+}
+
+fn can_be_assumed(need: &Need) -> bool {
+    matches!(need, Need::Release(..) | Need::Lookup(_))
+}
+
+/// Stands for a release that is not downloaded. A member that has that version is taken to have its binary.
+fn assumed_release(inventory: &Inventory, version: &Version, arch: &str) -> ReleasePin {
+    let hosts = inventory.members.iter().filter_map(|view| view.host.known()).filter(|host| host.arch == arch);
+    let binaries = hosts.filter_map(|host| Some(&host.member.as_ref()?.binary));
+    let installed = binaries.filter(|binary| binary.version.as_ref() == Some(version)).find_map(|binary| binary.sha256);
+    let sha256 = installed.unwrap_or_else(|| Sha256::of(version.to_string().as_bytes()));
+    let program = |name: &str| (name.to_owned(), PinnedBinary { sha256, size: Bytes(0) });
+    ReleasePin {
+        version: version.clone(),
+        arch: arch.to_owned(),
+        source: String::new(),
+        archive_sha256: None,
+        checked: Verification::Pinned,
+        binaries: ["etcd", "etcdctl", "etcdutl"].map(program).into(),
     }
 }
 

@@ -13,6 +13,7 @@ use crate::health::causes::{Cause, crash_loop};
 use crate::health::cluster::is_without_data;
 use crate::journal::{Ending, Entry, stop_signal};
 use crate::observe::{Purpose, auth};
+use crate::plan::commands::cure_trial::may_list_absent_member;
 use crate::plan::declared_releases;
 use crate::plan::model::{Plan, ReleasePin};
 use crate::session::base::context::Session;
@@ -25,7 +26,7 @@ use crate::session::planning::packages;
 use crate::session::planning::releases::pin;
 use crate::session::stored::records::changing_runs;
 use crate::spec::capabilities::MemberAccess;
-use crate::spec::model::{Connection, Toggle};
+use crate::spec::model::{Cluster, Connection, Toggle};
 use crate::state::StoredRun;
 use crate::units::{Hinted, MemberName, Problem, Span, Timestamp};
 
@@ -47,7 +48,7 @@ struct Found {
     started_at: Timestamp,
     inventory: Inventory,
     certificates: Option<Result<crate::diff::certificates::Observed, String>>,
-    /// With the empty hosts as a plan observes them, if a member is down.
+    /// With the empty hosts and the absent members as a plan observes them, if the advice may need that.
     for_plans: Option<Inventory>,
 }
 
@@ -155,8 +156,10 @@ impl Session {
         }
         let mut inventory = live.observation.inventory.clone();
         let has_member_down = inventory.members.iter().any(|view| view.etcd.known().is_none());
+        let has_absent_entry = self.cluster.runtime.has_hosts() && may_list_absent_member(&self.cluster, &inventory);
+        let has_advice = || has_member_down || has_absent_entry || !self.diagnose(&inventory).is_empty();
         let mut certificates = None;
-        if depth == Depth::Spec || has_member_down {
+        if self.cluster.certificates.is_some() && (depth == Depth::Spec || has_advice()) {
             certificates = self.observe_certificates(&live, &[]).await.map_err(reason).transpose();
         }
         let mut for_plans = None;
@@ -165,6 +168,11 @@ impl Session {
             for_plans = Some(live.observation.inventory.clone());
         }
         live.close().await;
+        if has_absent_entry {
+            let absent = Cluster { members: self.cluster.absent.clone(), absent: Vec::new(), ..self.cluster.clone() };
+            let observed = Box::pin(self.observe_without_locks(&absent)).await;
+            for_plans.get_or_insert_with(|| inventory.clone()).members.extend(observed.members);
+        }
         if !self.cluster.absent.is_empty() && is_without_data(&Survey::from_inventory(&inventory)) {
             inventory.running_absent = self.running_absent_members().await?;
         }

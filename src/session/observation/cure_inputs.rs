@@ -36,13 +36,12 @@ impl Session {
         if causes.is_empty() {
             return;
         }
-        let inventory = inventory.without_absent(&self.cluster);
         let held = self.paused_at();
         let input = Input {
             held: held.as_ref(),
             creation: self.creation(),
             cut_off: self.was_interrupted(),
-            ..self.plain_input(&inventory)
+            ..self.plain_input(inventory)
         };
         let apply = ApplyRequest {
             replace: &[],
@@ -52,7 +51,7 @@ impl Session {
             past: &Past::default(),
         };
         // The restore must not inherit the preconditions of the recovery.
-        self.lead_to_newer_backup(&inventory, causes);
+        self.lead_to_newer_backup(&inventory.without_absent(&self.cluster), causes);
         AdvicePlanner { input, apply, forced: self.forced_member() }.revise(causes);
     }
 
@@ -65,5 +64,8 @@ impl Session {
         let backups =
             already_read.unwrap_or_else(|| self.backups_by_name.clone().unwrap_or_default().of(&self.cluster));
         causes::lead_to_newer_backup(inventory, &backups.unwrap_or_default(), causes);
+        if let Some(failed) = self.baseline().and_then(|baseline| baseline.failed) {
+            causes::avoid_repetition(&self.cluster, inventory, &failed, causes);
+        }
     }
 }

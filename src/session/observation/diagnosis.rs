@@ -2,7 +2,7 @@
 
 use super::observe::{Live, run_on_hosts};
 use crate::facts::inventory::Inventory;
-use crate::health::causes::{self, Cause, RunHistory};
+use crate::health::causes::{self, Cause, FailedCommand, RunHistory};
 use crate::journal::Ending;
 use crate::observe::Purpose;
 use crate::plan::base::cures::{advise_refusals, refuse_if_partly_destroyed};
@@ -68,20 +68,26 @@ impl Session {
         }
     }
 
-    /// Observes the cluster that a failed run has left, and puts the cures of its causes before the run's own hints.
+    /// Observes the cluster that a failed run has left, and records that so that `status` does not repeat the command. The cures of
+    /// its causes go before the run's own hints.
     pub(in crate::session) async fn diagnose_failure(&self, plan: &Plan, live: &Live, ending: &mut Ending) {
+        // Without a link or the locks, every host would look dead.
+        if plan.kind().only_reads() || live.locks.held.are_lost() {
+            return;
+        }
+        if *ending == Ending::Succeeded {
+            self.remember_failure(None);
+        }
         let Ending::Failed { reason, .. } = ending else { return };
+        let observation = self.observe_again(Purpose::Check, &self.cluster, &live.hosts).await;
+        let mut causes = self.diagnose(&observation.inventory);
+        let failed =
+            FailedCommand::new(plan.finished_by(), reason.clone(), &self.cluster, &observation.inventory, &causes);
+        self.remember_failure(Some(failed));
+        // The other runs have stopped members on purpose, and only their own hints say how to go on.
         if !plan.kind().is_phase_of_apply() && !plan.kind().is_maintenance() {
             return;
         }
-        // Without a link or the locks, every host would look dead.
-        if live.locks.held.are_lost() {
-            return;
-        }
-        let observation = self.observe_again(Purpose::Check, &self.cluster, &live.hosts).await;
-        let mut causes = self.diagnose(&observation.inventory);
-        let situation = causes::situation(&self.cluster, &observation.inventory, &causes);
-        self.remember_failure(causes::FailedCommand { args: plan.finished_by(), reason: reason.clone(), situation });
         self.revise_advice(&observation.inventory, None, &mut causes);
         causes.retain(Cause::explains_failed_run);
         let mut fixes: Vec<Fix> = causes.iter().map(Cause::fix).collect();

@@ -8,7 +8,7 @@ use crate::erased::join_all;
 use crate::etcd::Dialer;
 use crate::etcd::accepts;
 use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::{Inventory, ListedMember, Observed, PeerIdentity, Untried};
+use crate::facts::inventory::{FailureKind, Inventory, ListedMember, Observed, PeerIdentity, Untried};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::url_list::{LISTEN_PEER, urls};
 use crate::facts::urls::address_of;
@@ -53,7 +53,7 @@ impl Peer<'_> {
 /// Returns a result for each member of the inventory, in order.
 pub(super) async fn run(inventory: &Inventory, hosts: &Hosts) -> Vec<PeerTrials> {
     let survey = Survey::from_inventory(inventory);
-    let Some(list) = member_list::newest(&survey) else { return Vec::new() };
+    let list = member_list::newest(&survey).unwrap_or_default();
     let each = survey.members.iter().map(async |member| try_peers(member, &peers(&survey, member, list), hosts).await);
     join_all(each).await.into_iter().map(Option::unwrap_or_default).collect()
 }
@@ -68,12 +68,19 @@ pub(super) fn record(inventory: &mut Inventory, results: Vec<PeerTrials>) {
     }
 }
 
-/// Returns the URLs of the other members that respond.
+/// Returns the URLs of the other members that respond, or that reject quorate since their CA file has changed.
 fn peers<'a>(survey: &'a Survey<'a>, member: &SurveyedMember<'_>, list: &'a [ListedMember]) -> Vec<Peer<'a>> {
     let mut peers = Vec::new();
-    for other in survey.members.iter().filter(|other| other.view.name != member.view.name && other.etcd().is_some()) {
-        let urls = other.entry_in(list).into_iter().flat_map(|entry| &entry.peer_urls);
-        peers.extend(urls.filter(|url| url.starts_with("http")).map(|url| Peer { member: other, url }));
+    for other in survey.members.iter().filter(|other| other.view.name != member.view.name) {
+        let has_new_ca_file = other.host().is_some_and(|host| !host.vitals.has_loaded_peer_authorities);
+        let urls: Vec<&str> = if other.etcd().is_some() {
+            other.entry_in(list).into_iter().flat_map(|entry| &entry.peer_urls).map(String::as_str).collect()
+        } else if other.view.failure.kind == FailureKind::Tls && has_new_ca_file {
+            other.peer_urls()
+        } else {
+            continue;
+        };
+        peers.extend(urls.into_iter().filter(|url| url.starts_with("http")).map(|url| Peer { member: other, url }));
     }
     peers
 }

@@ -147,10 +147,11 @@ impl Session {
         self.save_baseline(&before, &next);
     }
 
-    pub(in crate::session) fn remember_failure(&self, failed: FailedCommand) {
+    /// Records the command that has failed, or with `None` that one has succeeded since.
+    pub(in crate::session) fn remember_failure(&self, failed: Option<FailedCommand>) {
         let Some(before) = self.baseline() else { return };
         let mut next = before.clone();
-        next.failed = Some(failed);
+        next.failed = failed;
         self.save_baseline(&before, &next);
     }
 

@@ -128,6 +128,7 @@ pub(super) fn headline(status: &Status) -> (Tone, String) {
         Some(true) if is_full => (Tone::Bad, "is out of space and rejects writes"),
         Some(true) if lacks_only_access => (Tone::Warn, "has quorum, but cannot be fully checked"),
         None if lacks_only_access => (Tone::Warn, "cannot be checked"),
+        None if status.members.iter().all(|member| member.role == Role::Unasked) => (Tone::Bad, "cannot be checked"),
         Some(true) if has_no_leader => (Tone::Bad, "has no leader and rejects writes"),
         Some(true) => (Tone::Warn, "is degraded"),
         Some(false) => (Tone::Bad, "has no quorum and rejects writes"),

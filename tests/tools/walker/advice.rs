@@ -101,6 +101,8 @@ impl Walk<'_> {
                 }
                 "edit" => self.take_edit(step)?,
                 _ if text(&step["text"]).contains("declare the previous CA") => return self.declare_previous_ca(),
+                // The fault that made a command fail may have been a passing one, so the team tries again.
+                _ if text(&step["text"]).contains("what made the last attempt fail") => {}
                 _ if step["action"] == "meet-precondition" => return self.follow_fixes([step].into_iter()),
                 _ => self.act_on_hosts(step)?,
             }

@@ -6,7 +6,10 @@ use crate::plan::commands::apply::{ApplyRequest, Past};
 use crate::plan::commands::cure_trial::AdvicePlanner;
 
 fn planned_cause(situation: &Situation) -> Cause {
-    let mut causes = status(situation).causes;
+    revised(situation, status(situation).causes)
+}
+
+fn revised(situation: &Situation, mut causes: Vec<Cause>) -> Cause {
     situation.with_input(|input| {
         let history = &Default::default();
         let apply = ApplyRequest {
@@ -32,4 +35,18 @@ fn the_fix_of_a_refusal_comes_before_the_command() {
     let cause = planned_cause(&cluster().option("m1", "force-new-cluster", "true").emptied("m1"));
     assert_eq!(cures(&cause), "MeetPrecondition, apply -replace=m1 | SetState, apply");
     assert!(cause.cures[0].steps[0].text.contains("force-new-cluster"), "{cause:?}");
+}
+
+#[test]
+fn the_refusal_of_a_later_stage_comes_before_the_command() {
+    let removing = || with_members("3.5.37", 4).managed().absent("m4");
+    let planned = |situation: Situation| {
+        let present = situation.inventory.without_absent(&situation.cluster).into_owned();
+        revised(&situation, status_at(&situation.cluster, &present, &KNOWLEDGE, NOW).causes)
+    };
+    assert_eq!(cures(&planned(removing()))[..5], *"apply");
+    assert_eq!(cures(&planned(removing().to("3.6.18")))[..5], *"apply");
+    let cause = planned(removing().to("3.4.23"));
+    assert!(cures(&cause).starts_with("MeetPrecondition, apply"), "{cause:?}");
+    assert!(cause.cures[0].steps[0].text.contains("declare 3.4.32 or a newer patch"), "{cause:?}");
 }

@@ -102,6 +102,7 @@ fn the_member_that_disagrees_with_most_about_a_ca_is_blamed() {
     let secured = secured.every_etcd(|etcd| {
         etcd.members.iter_mut().for_each(|entry| entry.peer_urls[0] = entry.peer_urls[0].replace("http:", "https:"));
     });
+    assert_replaced_ca_is_cured(&secured, &theirs);
     let untrusted = secured.clone().host("m3", |host| host.vitals.peer_chain = theirs.clone());
     let distrustful = secured.host("m3", |host| host.vitals.peer_authorities = theirs.clone());
     let at_next_start = super::status(&distrustful).wrong;
@@ -115,4 +116,25 @@ fn the_member_that_disagrees_with_most_about_a_ca_is_blamed() {
         assert_eq!(status.causes[0].members, ["m3".parse().unwrap()]);
         assert!(status.causes[0].fix().to_string().contains(text), "{}", status.causes[0].fix().to_string());
     }
+}
+
+fn assert_replaced_ca_is_cured(secured: &Situation, other_ca: &[Certificate]) {
+    let all = ["m1", "m2", "m3"];
+    let rejected_by = |outdated: &[&str]| {
+        all.into_iter().fold(secured.clone(), |situation, member| {
+            situation.host(member, |host| {
+                host.vitals.peer_identity = Some(Default::default());
+                host.vitals.has_loaded_peer_authorities = !outdated.contains(&member);
+                host.vitals.rejected_by = outdated.iter().filter(|peer| **peer != member).map(|it| name(it)).collect();
+            })
+        })
+    };
+    for outdated in [&all[..], &all[2..]] {
+        let status = assert_causes(&rejected_by(outdated), &[(Kind::CaNotLoaded, "Restart | FixCertificates")]);
+        let CureAction::Host { members, .. } = &status.causes[0].cures[0].steps[0].action else { panic!() };
+        assert_eq!(*members, Vec::from_iter(outdated.iter().map(|it| name(it))));
+    }
+    // A restart would cut off the host that has other files.
+    let one_left_out = rejected_by(&all).host("m3", |host| host.vitals.peer_authorities = other_ca.to_vec());
+    assert!(super::status(&one_left_out).causes.is_empty());
 }

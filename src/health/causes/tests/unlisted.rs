@@ -3,9 +3,9 @@
 use super::*;
 use crate::drift::status::with_baseline;
 use crate::facts::profile::{DATA_DIR, Facet, Profile};
-use crate::health::causes::{FailedCommand, LeftByRun, RepairCommand, RunHistory, crash_loop, situation};
+use crate::health::causes::{FailedCommand, LeftByRun, RepairCommand, RunHistory, crash_loop};
 use crate::knowledge::OsError;
-use crate::units::quorate;
+use crate::units::{Invocation, quorate};
 
 impl Situation {
     /// m1 has the first value, and the others the second.
@@ -85,12 +85,57 @@ fn a_disk_that_was_mounted_by_hand_is_missed() {
     assert_eq!(cures(&causes[0]), "MountDisk, apply | apply -replace=m1");
 }
 
+fn after_failure_of(command: Invocation, left: &Situation) -> RunHistory {
+    let failed =
+        FailedCommand::new(command.args, "busy".to_owned(), &left.cluster, &left.inventory, &status(left).causes);
+    RunHistory { failed: Some(failed), ..RunHistory::default() }
+}
+
+#[test]
+fn a_failed_restore_or_recovery_is_not_repeated_unchanged() {
+    let empty = cluster().emptied("m1").emptied("m2").emptied("m3");
+    let history = after_failure_of(quorate!("restore", "-accept=users-go-back", "/tmp/db"), &empty);
+    assert_eq!(cures(&causes_after(history.clone(), &empty)[0]), "apply | ReadLog, backup list, restore BACKUP");
+    let repaired = empty.differing(Facet::Owner, DATA_DIR, "etcd", "etcd");
+    assert_eq!(cures(&causes_after(history, &repaired)[0]), "apply | backup list, restore BACKUP");
+
+    let lost = cluster().emptied("m1").emptied("m2").without_leader();
+    let history = after_failure_of(quorate!("recover", "-from=m3"), &lost);
+    let causes = causes_after(history, &lost);
+    assert!(causes.iter().any(|cause| cures(cause).contains("ReadLog, recover")), "{causes:?}");
+}
+
+#[test]
+fn a_member_that_crashes_in_another_way_is_no_change() {
+    let history = after_failure_of(quorate!("apply"), &cluster().crashing("m1", Crash::Other));
+    assert_eq!(cures(&causes_after(history, &cluster().down("m1"))[0]), "ReadLog, apply");
+}
+
+#[test]
+fn a_failed_command_after_a_repair_names_its_error() {
+    let full = cluster().crashing("m1", Crash::DiskFull);
+    let causes = causes_after(after_failure_of(quorate!("apply"), &full), &full);
+    assert!(cures(&causes[0]).starts_with("FreeDiskSpace, apply"), "{causes:?}");
+    assert!(causes[0].fix().contains("`quorate apply` again (it has failed: busy)"), "{causes:?}");
+}
+
+#[test]
+fn healthy_members_do_not_end_a_failure_that_left_them_healthy() {
+    let mixed = cluster().to("3.6.18").runs("m1", "3.6.18");
+    for (left, is_kept) in [(mixed.clone(), true), (mixed.clone().down("m2"), false)] {
+        let mut baseline = crate::drift::Baseline::default();
+        baseline.failed = after_failure_of(quorate!("apply"), &left).failed;
+        baseline.remember_healthy(&mixed.inventory);
+        assert_eq!(baseline.failed.is_some(), is_kept);
+    }
+    let causes = causes_after(after_failure_of(quorate!("apply"), &mixed), &mixed);
+    assert_eq!(cures(&causes[0]), "ReadLog, apply | rollback");
+}
+
 #[test]
 fn a_failed_command_is_suggested_again_only_after_a_change() {
     let broken = cluster().emptied("m1");
-    let situation = situation(&broken.cluster, &broken.inventory, &status(&broken).causes);
-    let failed = FailedCommand { args: quorate!("apply", "-replace=m1").args, reason: "busy".to_owned(), situation };
-    let history = RunHistory { failed: Some(failed), ..RunHistory::default() };
+    let history = after_failure_of(quorate!("apply", "-accept=shared-ca", "-replace=m1"), &broken);
     assert_eq!(cures(&causes_after(history.clone(), &broken)[0]), "ReadLog, apply -replace=m1 | SetState, apply");
     let changed = broken.differing(Facet::Kernel, "release", "6.1", "6.1");
     assert_eq!(cures(&causes_after(history, &changed)[0]), REPLACE_OR_REMOVE);

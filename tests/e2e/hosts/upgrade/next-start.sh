@@ -16,9 +16,14 @@ is_critical() {
   assert_eq "$(processes)" "$before" "the members' processes"
 }
 
-restart_together() {
-  each_lab_host on_host_first 'systemctl daemon-reload && systemctl restart --no-block etcd'
-  wait_for 30 "the cluster is healthy" lab_etcdctl endpoint health
+# restart_as_advised: follows the cure of a replaced CA, as a program would.
+restart_as_advised() {
+  local host
+  run_expect 2 quorate status -json
+  assert_eq "$(jq -c '.status.causes | map([.kind, (.cures[0].steps[] | .action, .members)])' <<<"$OUT")" \
+    '[["ca-not-loaded","restart",["h1","h2","h3"]]]' "the causes"
+  for host in h1 h2 h3; do on_host "$host" 'systemctl restart --no-block etcd'; done
+  wait_for 40 "the cluster is well" quorate status
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.6.18
@@ -38,8 +43,8 @@ is_critical ca-at-next-start
 assert_contains "$ERR" "loaded at the start"
 run_expect 2 quorate status
 assert_contains "$OUT" "tolerates no further failure"
-restart_together
-wait_for 20 "the cluster is well" quorate status
+restart_as_advised
+lab_etcdctl endpoint health
 
 rest_only_in_full_suite
 
@@ -69,3 +74,17 @@ names_running_proxy() {
 wait_for 20 "status names the proxy" names_running_proxy
 on_host h3 'echo Environment=NO_PROXY=10.77.0.0/24 >>/etc/systemd/system/etcd.service.d/proxy.conf && systemctl daemon-reload && systemctl restart etcd'
 wait_for 20 "the cluster is well" quorate status
+
+log "a playbook replaces every CA and certificate, so that the members also reject quorate"
+"$TESTS/tools/pki" "$WORK/third" h1:10.77.0.11 h2:10.77.0.12 h3:10.77.0.13
+# A file that changes within seconds of a start counts as loaded.
+sleep 4
+for host in h1 h2 h3; do
+  tar -cf - -C "$WORK/third" ca.crt -C "$WORK/third/$host" {server,peer}.{crt,key} |
+    on_host "$host" 'cd /etc/etcd/pki && tar -xf - && chown etcd: ./*'
+done
+run_expect 2 quorate status
+assert_contains "$OUT" "cannot be checked"
+restart_as_advised
+"${IN_NET[@]}" curl -fsS -m 5 --cacert "$WORK/third/ca.crt" --cert "$WORK/third/client.crt" --key "$WORK/third/client.key" \
+  https://10.77.0.11:2379/v3/kv/put -d '{"key": "YQ==", "value": "YQ=="}'

@@ -3,6 +3,12 @@
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore maintenance
 
+# last_cure VERSION: prints the steps of the last cure that `status` offers.
+last_cure() {
+  run_expect 2 quorate status -json -var "release=$1"
+  jq -r '[.status.causes[0].cures[-1].steps[] | .action // .args[0]] | join(" ")' <<<"$OUT"
+}
+
 # break_members_during_restore VERSION: restores $BACKUP, and m2 and m3 get a bad option once they are stopped.
 break_members_during_restore() {
   in_background restore -auto-approve -var "release=$1" "$BACKUP"
@@ -11,6 +17,7 @@ break_members_during_restore() {
   echo --no-such-option | tee -a "$SPEC"/members/m[23]/args >/dev/null
   kill -CONT "$RUN"
   run_ended 1
+  assert_output "read-log restore" "the advice after the failure" last_cure "$1"
   sed -i /no-such-option/d "$SPEC"/members/m[23]/args
 }
 
