@@ -755,11 +755,15 @@ catalogue! {
         "The new version must not silently ignore an option that protects the member.",
         "The member would start, but with less protection than before.",
         "Use the replacement named in the refusal.";
+    OptionTurnedOff: "option-turned-off", plan Decision,
+        "The new version silently ignores an option that a member sets in its environment or config file.",
+        "The member would start, but without what that option does today.",
+        "Set settings = \"rewrite\" in the `rollout` block, or make the edit that the plan shows.";
     OptionWithoutEffect: "option-without-effect", plan Warning,
-        harmless "The member starts. An option that protects it is refused as `option-that-guards`.",
-        "The new version silently ignores one of a member's options.",
-        "The member starts, but the option no longer has any effect.",
-        "Use the replacement named in the warning.";
+        harmless "The member behaves as before. A loss is reported as `option-turned-off` or `option-that-guards`.",
+        "A member sets an option that the new version ignores, or is the first to read.",
+        "The member's files no longer describe what it does.",
+        "Make the edit that the warning shows.";
     PointsNeeded: "points-needed", plan Refusal,
         "Rollback points are used only if there is no other way to roll back.",
         "Using them would needlessly lose the writes made since they were taken.",
@@ -1092,6 +1096,10 @@ catalogue! {
         "A new or replaced member must be able to start before the member list changes.",
         "Otherwise a replacement would leave the cluster with one member fewer.",
         "Correct the member's block or its configuration, as the refusal describes.";
+    MemberComplete: "member-complete", plan Refusal,
+        "A member has its account, binary, unit, options and certificates.",
+        "It cannot start without them. Quorate installs what the spec, a release, another member or a backup has.",
+        ["Run ", quorate!("restore", "-missing-files"), ", or install the part on the host again."];
     MemberFiles: "member-files", plan Warning,
         harmless "The member is tried on its host before it joins.",
         "A new member of an adopted cluster gets copies of an existing member's unit and configuration files.",

@@ -92,6 +92,7 @@ macro_rules! kinds {
 // Members that are down are reported in this order: those that only have to be started come first.
 kinds! {
     Stopped: Down, "NAMES is stopped", "NAMES are stopped";
+    PartsMissing: Down, "NAMES has its data, but a part of its installation is missing", "NAMES have their data, but parts of their installation are missing";
     RunnerFails: Down, "the program that should start NAMES does not", "the programs that should start NAMES do not";
     StartTimedOut: Down, "systemd gave up on the start of NAMES", "systemd gave up on the start of NAMES";
     Suspended: Down, "the process of NAMES is suspended", "the processes of NAMES are suspended";
@@ -166,6 +167,7 @@ kinds! {
         "certificates of NAMES are not valid yet";
     CertificateMismatch: Down | BrokenLink, "the peer certificate of NAMES does not fit its cluster",
         "the peer certificates of NAMES do not fit their cluster";
+    CaNotLoaded: Certificate | Down | BrokenLink, "the CA of NAMES was replaced, and etcd loads it only at a restart", "the CA of NAMES was replaced, and etcd loads it only at a restart";
     SourceAddressRemoved: Down | NoQuorum | BrokenLink,
         "NAMES still connects to its peers from an address that its host no longer has",
         "NAMES still connect to their peers from addresses that their hosts no longer have";
@@ -223,7 +225,7 @@ impl CauseKind {
             self,
             Self::DatabaseDamaged | Self::WalDamaged | Self::CertificateMismatch | Self::HandshakeFailed
         );
-        self <= Self::Unresponsive || is_in_cluster || is_of_files
+        (self <= Self::Unresponsive && self != Self::PartsMissing) || is_in_cluster || is_of_files
     }
 
     /// Whether its cure may add, replace, promote or remove a member, because a start is not enough.

@@ -16,6 +16,7 @@ mod history;
 mod identity;
 mod member_fault;
 mod member_list;
+mod missing_parts;
 mod network;
 mod newer_backup;
 mod outage;
@@ -33,7 +34,7 @@ mod unfinished;
 pub(crate) use cause::{Cause, CauseKind, Symptom};
 pub(crate) use comparison::healthy_profile;
 pub(crate) use cure::{Cure, CureAction, CureStep, RepairCommand};
-pub(crate) use history::{FailedCommand, LeftByRun, RunHistory, situation};
+pub(crate) use history::{FailedCommand, LeftByRun, RunHistory, avoid_repetition};
 pub(crate) use newer_backup::{FurthestBackup, lead_to_newer_backup, suggest_recovery};
 pub(crate) use symptom::cause_of;
 
@@ -61,7 +62,9 @@ pub(crate) struct DiagnosisInput<'a> {
 pub(crate) fn diagnose(input: &DiagnosisInput<'_>) -> Vec<Cause> {
     let mut causes = find_causes(input);
     add_differences(input, &mut causes);
-    history::avoid_repetition(input, &mut causes);
+    if let Some(failed) = &input.history.failed {
+        avoid_repetition(input.cluster, input.inventory, failed, &mut causes);
+    }
     history::wait_for_run(input.history, &mut causes);
     causes
 }
@@ -118,6 +121,10 @@ fn faults(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cause> {
     }
     let mut causes = Vec::from_iter(network::expired_certificates(input, survey));
     causes.extend(network::premature_certificates(input, survey));
+    // A restart would not help with such certificates.
+    if causes.is_empty() {
+        causes.extend(network::replaced_ca(survey));
+    }
     let moved = addresses::moved(input, survey);
     // A member that has yet to move is restarted by that.
     if moved.is_none() {

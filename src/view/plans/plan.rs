@@ -33,7 +33,9 @@ pub(crate) fn verbose_plan_text(plan: &Plan, style: Style) -> String {
     super::going_back::write_fates(&mut page, plan);
     write_checks(&mut page, plan);
     page.blank();
-    write_notes(&mut page, "warnings", Tone::Warn, &super::decisions::plain_warnings(plan));
+    let warnings = super::decisions::plain_warnings(plan);
+    write_notes(&mut page, "warnings", Tone::Warn, &warnings);
+    super::merge::write_diffs(&mut page, &super::merge::merged_diffs(&warnings));
     super::decisions::write_decisions(&mut page, plan);
     if !plan.notes.is_empty() {
         write_notes(&mut page, "notes", Tone::Plain, &plan.notes);
@@ -107,7 +109,11 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
         (created, "to create"),
         (
             tally(|action| usize::from(matches!(action, Action::InstallMember(install) if !install.removes))),
-            "to install, and then the backup to restore",
+            if plan.kind() == PlanKind::InstallMissing {
+                "to repair"
+            } else {
+                "to install, and then the backup to restore"
+            },
         ),
         (
             tally(|action| usize::from(matches!(action, Action::InstallMember(install) if install.removes))),
@@ -194,6 +200,7 @@ pub(in crate::view) fn title(plan: &Plan) -> String {
         (PlanKind::NotifyClients, _) => format!("Cluster {}: update clients", plan.cluster),
         (PlanKind::EditKubeadmConfig, _) => format!("Cluster {}: update kubeadm-config", plan.cluster),
         (PlanKind::Tools, _) => format!("Cluster {}: update the tools to {}", plan.cluster, summary.to),
+        (PlanKind::InstallMissing, _) => format!("Cluster {}: install missing parts", plan.cluster),
         (PlanKind::RestoreKeys, _) => format!("Cluster {}: restore keys", plan.cluster),
         (PlanKind::Destroy, _) => format!("Cluster {}: destroy", plan.cluster),
         (PlanKind::Create, _) => format!("Cluster {}: create with etcd {}", plan.cluster, summary.to),
