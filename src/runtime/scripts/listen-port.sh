@@ -30,9 +30,9 @@ start_listener() { # ETCD ADDRESS PORT SECONDS
     done
 }
 
-# timeout passes the signal on, and exits after the gateway.
+# The signal goes to the process group of timeout, because that of uutils 0.0.30 does not pass it on. BusyBox's has no group.
 stop_listener() { # PID
     tr '\0' '\n' 2>/dev/null <"/proc/$1/cmdline" | grep -qxF -e "$nowhere" || return 0
-    kill "$1"
+    kill -s TERM -- "-$1" 2>/dev/null || kill "$1"
     while read_process "$1"; do sleep 0.01 2>/dev/null || sleep 1; done
 }
