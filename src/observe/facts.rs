@@ -229,7 +229,9 @@ fn member_facts(
         Ok(resolved) => resolved,
         Err(why) => return Some(Err(why)),
     };
-    if let Some(path) = missing_parts::option_files(output, setup, declared).first() {
+    if setup.pid.is_none()
+        && let Some(path) = missing_parts::option_files(output, setup, declared).first()
+    {
         return Some(Err(format!("{path} is missing, so the member's options are unknown")));
     }
     let data_dir = resolved.data_dir(&setup.base);

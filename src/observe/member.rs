@@ -217,7 +217,7 @@ pub fn missing_paths(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_
     {
         need(PathKind::Binary, path.clone());
     }
-    if !super::missing_parts::option_files(output, setup, declared).is_empty() {
+    if setup.pid.is_none() && !super::missing_parts::option_files(output, setup, declared).is_empty() {
         need(PathKind::Data, declared_data_dir(declared.member, declared.runtime));
     }
     let Some(sources) = &setup.sources else {

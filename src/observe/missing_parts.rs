@@ -7,9 +7,9 @@ use crate::facts::urls::host_of;
 use crate::observe::member::{AUTHORITIES, CERTIFICATES, Declared, Setup, resolve};
 use crate::observe::probe_output::ProbeOutput;
 
-/// Only root can tell a missing file from a hidden one, and a member that runs has no use for its files yet.
-fn can_be_judged(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>) -> bool {
-    declared.runtime.is_host_service() && !output.unprivileged && setup.pid.is_none()
+/// Only root can tell a missing file from a hidden one.
+fn can_be_judged(output: &ProbeOutput, declared: &Declared<'_>) -> bool {
+    declared.runtime.is_host_service() && !output.unprivileged
 }
 
 /// Other units write the files below /run at each boot.
@@ -26,10 +26,10 @@ pub(super) fn has_dynamic_account(output: &ProbeOutput) -> bool {
     output.unit.as_ref().is_some_and(|unit| unit.properties.get("DynamicUser") == "yes")
 }
 
-/// Returns the missing files without which the member's options are unknown.
+/// Returns the missing files without which the options of the member's next start are unknown.
 pub(super) fn option_files(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>) -> Vec<String> {
-    let (Some(unit), Some(sources)) = (&output.unit, &setup.sources) else { return Vec::new() };
-    if !can_be_judged(output, setup, declared) {
+    let (Some(unit), Some(sources)) = (&output.unit, &setup.next) else { return Vec::new() };
+    if !can_be_judged(output, declared) {
         return Vec::new();
     }
     // Packages make their environment file optional. Without it, etcd would listen only where no peer can reach it.
@@ -48,19 +48,25 @@ pub(super) fn option_files(output: &ProbeOutput, setup: &Setup, declared: &Decla
 
 /// A part may hide others: without the unit, for example, the path of the binary is unknown.
 pub(super) fn find(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, host: &HostFacts) -> Vec<MissingPart> {
-    if !can_be_judged(output, setup, declared) {
+    if !can_be_judged(output, declared) {
         return Vec::new();
     }
     if let Some(name) = lost_unit(host) {
         return vec![MissingPart::Unit { name: name.to_owned() }];
     }
     let mut parts = Vec::new();
+    // systemd knows the unit until its next reload.
+    if let Some(unit) = &host.unit
+        && output.unit.as_ref().is_some_and(|unit| unit.properties.get("FragmentMissing") == "yes")
+    {
+        parts.push(MissingPart::Unit { name: unit.name.clone() });
+    }
     if let Some(account) = &setup.account
         && is_account_missing(output)
     {
         parts.push(MissingPart::Account { name: account.user.clone() });
     }
-    if let Some(path) = &setup.binary
+    if let (Some(path), Some(_)) = (&setup.binary, &setup.next)
         && output.binaries.get(path).is_some_and(|binary| binary.inode.is_none() && !binary.unseen)
     {
         parts.push(MissingPart::Binary { path: path.clone() });

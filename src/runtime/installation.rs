@@ -125,7 +125,7 @@ impl<'a> MemberInstallation<'a> {
         }
     }
 
-    /// Gives a stopped member the parts that it lacks. It replaces nothing, and keeps no list, because the files are the member's own.
+    /// Gives a member the parts that it lacks. It replaces nothing, and keeps no list, because the files are the member's own.
     pub async fn add_missing(
         &self,
         missing: &MissingParts,

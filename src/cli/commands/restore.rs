@@ -52,7 +52,7 @@ pub(in crate::cli) struct RestoreArgs {
     /// With -as-copy, the name of the source, if the spec has another for the copy.
     #[arg(long, value_name = "CLUSTER", requires = "as_copy")]
     copy_of: Option<ClusterName>,
-    /// Only install what stopped members have lost, such as a unit or certificates, from the newest backup. No data changes.
+    /// Only install what members have lost, such as a unit or certificates, from the newest backup. No data changes.
     #[arg(long, group = "source", conflicts_with_all = ["keys", "going_back", "skip_backup", "without_leased_keys", "from_scratch", "as_copy"])]
     missing_files: bool,
 

@@ -5,6 +5,7 @@ use crate::drift::{Check, Input, baseline};
 use crate::facts::inventory::UnitFacts;
 use crate::facts::survey::{MemberState, SurveyedMember};
 use crate::health::member::{host, no_response};
+use crate::health::missing_parts;
 use crate::health::{Judged, NotMade, one};
 use crate::spec::model::Systemd;
 use crate::units::{Problem, fix};
@@ -30,13 +31,24 @@ fn unit_loaded(member: &SurveyedMember<'_>) -> Judged {
         return one(Some(Problem::new("the member's unit must be able to start", found)));
     }
     let unit = unit(member)?;
+    if missing_parts::lacks_unit(member) && unit.load_state == "loaded" {
+        return one(Some(missing_parts::deleted_unit(&unit.name)));
+    }
+    // With no sign of another unit, the name is not at fault.
+    if unit.load_state == "not-found"
+        && host.member.is_none()
+        && host.elsewhere.units.is_empty()
+        && host.processes.is_empty()
+    {
+        return Err(NotMade::not_applicable("the member is not installed"));
+    }
     one((unit.load_state != "loaded")
         .then(|| Problem::new(format!("{} can be started", unit.name), format!("it is {}", unit.load_state))))
 }
 
 fn unit_reloaded(member: &SurveyedMember<'_>) -> Judged {
     let unit = unit(member)?;
-    one(unit.need_daemon_reload.then(|| {
+    one((unit.need_daemon_reload && !missing_parts::lacks_unit(member)).then(|| {
         Problem::new(
             format!("systemd has loaded the current {}", unit.name),
             "it changed on disk and has not been reloaded",

@@ -25,7 +25,7 @@ pub(crate) struct Vitals {
     pub has_dynamic_account: bool,
     /// The host no longer has that account, even if the member still runs.
     pub is_account_missing: bool,
-    /// Only looked up for a member that does not run.
+    /// What its next start would lack.
     pub missing_parts: Vec<MissingPart>,
     /// How long systemd waits for the member's unit to become ready, if not forever.
     pub start_timeout: Option<Span>,

@@ -8,7 +8,7 @@ use crate::health::capacity::is_disk_full;
 use crate::health::traces::{conflicts, missed_data_dir};
 use crate::health::{binary, missing_parts};
 use crate::knowledge::{Crash, Errno};
-use crate::units::{MemberName, listed};
+use crate::units::{ClusterId, MemberName, listed};
 
 pub(super) struct MemberFault<'a> {
     pub member: &'a MemberName,
@@ -63,11 +63,13 @@ pub(super) fn of<'a>(
 ) -> Option<MemberFault<'a>> {
     let name = &member.view.name;
     let is_unlisted = matches!(listing, Listing::Absent);
-    let missing = missing_parts::of(input.inventory, survey, member);
+    // A process has read its files, and needs them again only at its next start.
+    let is_affected = !member.has_process() || missing_parts::runs_without_options(member);
+    let missing = if is_affected { missing_parts::of(input.inventory, survey, member) } else { &[] };
     if !missing.is_empty() && member.view.has_data() && !is_unlisted {
         let evidence = Some(format!("it lacks {}", listed(missing.iter().map(ToString::to_string))));
         let kind = CauseKind::PartsMissing;
-        return Some(MemberFault { member: name, kind, outlook: Outlook::Startable, evidence, repair: None });
+        return Some(MemberFault { member: name, kind, outlook: outlook(kind, member), evidence, repair: None });
     }
     let (kind, evidence) = match member.status {
         MemberState::HostUnknown { why } => match access::sign_of_life(survey, member) {
@@ -92,7 +94,7 @@ pub(super) fn of<'a>(
         }
         MemberState::Absent { .. } | MemberState::NeverStarted { .. } => without_data(member, listing),
         MemberState::Silent { facts, .. } | MemberState::Stopped { facts } => {
-            let foreign = facts.data_dir.cluster_id.filter(|own| survey.cluster_id().is_some_and(|id| id != *own));
+            let foreign = facts.data_dir.cluster_id.filter(|own| is_foreign(input, survey, *own));
             match (foreign, member.status) {
                 (Some(id), _) => (CauseKind::ForeignData, Some(format!("its WAL belongs to cluster {id}"))),
                 _ if is_unlisted => (CauseKind::Removed, Some("the member list does not have it".to_owned())),
@@ -114,6 +116,16 @@ pub(super) fn of<'a>(
         None => evidence,
     };
     Some(MemberFault { member: name, kind, outlook: outlook(kind, member), evidence, repair })
+}
+
+/// While no member serves, only the record knows the cluster. A quorum with another ID may have been restored by another tool.
+fn is_foreign(input: &DiagnosisInput<'_>, survey: &Survey<'_>, id: ClusterId) -> bool {
+    if let Some(served) = survey.cluster_id() {
+        return served != id;
+    }
+    let has_it = |member: &&SurveyedMember<'_>| member.view.data_dir().is_some_and(|data| data.cluster_id == Some(id));
+    let is_minority = survey.members.iter().filter(has_it).count() < survey.quorum();
+    is_minority && input.inventory.own_record().is_some_and(|record| !record.cluster_ids.contains(&id))
 }
 
 /// Lets a difference from the healthy state overrule what the symptom alone suggests.

@@ -43,7 +43,7 @@ pub enum Kind {
     Reboot,
     /// Empty hosts get the members that a backup records. A restore follows.
     Install,
-    /// Stopped members get the parts that their hosts have lost. The command that asked for that then plans again.
+    /// Members get the parts that their hosts have lost. The command that asked for that then plans again.
     InstallMissing,
 }
 

@@ -7,15 +7,15 @@ use crate::drift::tests::status_at;
 use crate::facts::identity::{IdentityRecord, KnownBackup, KnownMember};
 use crate::facts::missing_parts::MissingPart;
 use crate::facts::setup::{ClusterSetup, FileContent, FileRole, HostFile, MemberSetup};
-use crate::health::causes::CureAction;
 use crate::health::causes::tests::NOW;
+use crate::health::causes::{CauseKind, CureAction};
 use crate::plan::Input;
 use crate::plan::changes::missing_parts::{self, PartsRequest};
 use crate::plan::commands::apply::{self, ApplyRequest};
 use crate::plan::model::{Action, FileSource, Kind, MemberAction, Plan};
 use crate::plan::preconditions::needs::{Gathered, NoPlan, PlanResult};
 use crate::spec::model::Runtime;
-use crate::units::MemberName;
+use crate::units::{ClusterId, MemberName};
 
 const ENVIRONMENT: &str = "/etc/default/etcd";
 const UNIT_FILE: &str = "/etc/systemd/system/etcd.service";
@@ -303,6 +303,27 @@ fn lost_binaries_do_not_upgrade_the_data() {
         lacking(Part::Binary, &NAMES).broken().every_facts(|facts| facts.data_dir.log_ends = "3.5".parse().ok());
     let refusal = plan_command(&situation.to("3.6.18"), &["apply".to_owned()]).unwrap_err();
     assert!(refusal.contains("declare the version that it last ran"), "{refusal}");
+}
+
+#[test]
+fn a_unit_that_only_systemd_still_has_is_installed_before_any_reload() {
+    let situation = lacking(Part::Unit, &[])
+        .healthy()
+        .unit("m1", |unit| unit.need_daemon_reload = true)
+        .host("m1", |host| host.vitals.missing_parts = vec![MissingPart::Unit { name: "etcd.service".to_owned() }]);
+    let plan = plan_command(&situation, &["restore".to_owned(), "-missing-files".to_owned()]).unwrap();
+    assert!(plan.installs_recorded_files());
+    let refusal = situation.to("3.6.18").refused("unit-loaded");
+    assert!(refusal.contains("-missing-files") && !refusal.contains("daemon-reload"), "{refusal}");
+}
+
+#[test]
+fn data_that_is_not_on_record_is_not_started_while_no_member_serves() {
+    let situation =
+        lacking(Part::Unit, &NAMES).stopped().facts("m2", |facts| facts.data_dir.cluster_id = Some(ClusterId(7)));
+    let status = status_at(&situation.cluster, &situation.inventory, &KNOWLEDGE, NOW);
+    let cause = status.causes.iter().find(|cause| cause.members.contains(&name("m2"))).unwrap();
+    assert_eq!(cause.kind, CauseKind::ForeignData);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Gives stopped members the parts that their hosts have lost, with the files that a backup records.
+//! Gives members the parts that their hosts have lost, with the files that a backup records.
 
 use std::ops::ControlFlow;
 

@@ -72,6 +72,12 @@ pub fn last_line(plan: &Plan) -> String {
             plan.declared.version
         );
     }
+    if plan.is_empty() && plan.kind() == PlanKind::InstallMissing {
+        return format!(
+            "Nothing left to install in cluster {}. `status` shows what a member needs to start.",
+            plan.cluster
+        );
+    }
     if plan.is_empty() && plan.differences_left > 0 {
         return format!("Nothing to apply, but cluster {} does not match the spec: see the warnings.", plan.cluster);
     }

@@ -107,7 +107,10 @@ report_unit() {
             Id=*) unit_id=${line#*=} ;;
             MainPID=0) ;;
             MainPID=*) main_pid=${line#*=} ;;
-            FragmentPath=/*) files=${line#*=}$nl$files ;;
+            FragmentPath=/*)
+                files=${line#*=}$nl$files
+                [ -e "${line#*=}" ] || unit_state=${unit_state}FragmentMissing=yes$nl
+                ;;
             # A name with a space or another special character is quoted.
             DropInPaths=*'"'*)
                 files=$files$(printf '%s\n' "${line#*=}" | grep -aoE '"([^"\\]|\\.)*"|[^ "]+' | sed -e 's/^"\(.*\)"$/\1/' -e 's/\\\(.\)/\1/g')$nl

@@ -10,6 +10,7 @@ use crate::facts::settings::SettingsKind;
 use crate::facts::survey::{MemberState, Survey};
 use crate::facts::url_list::with_host;
 use crate::facts::urls::host_of;
+use crate::health::missing_parts::has_all_options;
 use crate::knowledge::Knowledge;
 use crate::site::UnitTemplate;
 use crate::spec::model::{Cluster, Member};
@@ -62,7 +63,7 @@ impl<'a> Model<'a> {
             // The owner of the data may be a number that has no account.
             let account = host.unit.as_ref().map(|_| host.vitals.account.as_deref().unwrap_or("root"));
             let words = OwnWords::of(declared, Some(member));
-            is_model.then_some(Self {
+            (is_model && has_all_options(member)).then_some(Self {
                 declared,
                 facts,
                 version: etcd.map(|etcd| &etcd.server_version).or(facts.binary.version.as_ref())?,

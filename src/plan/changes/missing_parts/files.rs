@@ -1,7 +1,7 @@
 //! Chooses where a member's missing files come from: its own record in a backup, the spec, or another member.
 
 use super::Incomplete;
-use crate::facts::inventory::Observed;
+use crate::facts::inventory::{Inventory, Observed};
 use crate::facts::missing_parts::MissingPart;
 use crate::facts::setup::{FileContent, FileRole, MemberSetup};
 use crate::facts::survey::Survey;
@@ -15,7 +15,7 @@ use crate::plan::model::{CreateAction, FileSource};
 use crate::plan::rules::PlanRule;
 use crate::site::CopiedFile;
 use crate::spec::model::{Cluster, Member};
-use crate::units::{Fix, HIDDEN, Problem, fix, is_below, quorate};
+use crate::units::{Fix, HIDDEN, MemberName, Problem, fix, is_below, quorate};
 
 pub(super) struct Files {
     pub source: FileSource,
@@ -145,7 +145,8 @@ fn creation(
     findings: &mut Findings,
 ) -> Option<CreateAction> {
     let whole = input.cluster;
-    let mut cluster = match derived_cluster(whole, input.inventory, declared, input.knowledge) {
+    let as_new = without_member(input.inventory, &declared.name);
+    let mut cluster = match derived_cluster(whole, &as_new, declared, input.knowledge) {
         Some(derived) => derived,
         None if whole.runtime.is_managed() => Cluster { members: vec![declared.clone()], ..whole.clone() },
         None => return None,
@@ -163,11 +164,7 @@ fn creation(
             own.client_url = entry.client_urls.first().or(own.client_url.as_ref()).cloned();
         }
     }
-    let mut inventory = input.inventory.only(|name| *name == declared.name);
-    if let Observed::Known(host) = &mut inventory.members.first_mut()?.host {
-        // It is the member's own, and stays.
-        host.binary_without_member = None;
-    }
+    let inventory = as_new.only(|name| *name == declared.name);
     let peer_url_of = |member: &Member| {
         let entry = list.and_then(|list| survey.member(&member.name)?.entry_in(list));
         let url = entry.and_then(|entry| entry.peer_urls.first().cloned());
@@ -189,4 +186,16 @@ fn creation(
         paths::explain(input, declared, findings);
     }
     Some(action)
+}
+
+/// What is left of the member says nothing about the files that it has lost, and is in the way of none.
+fn without_member(inventory: &Inventory, name: &MemberName) -> Inventory {
+    let mut inventory = inventory.clone();
+    for view in inventory.members.iter_mut().filter(|view| view.name == *name) {
+        if let Observed::Known(host) = &mut view.host {
+            host.member = None;
+            host.binary_without_member = None;
+        }
+    }
+    inventory
 }

@@ -1,4 +1,4 @@
-//! Plans the installation of what the hosts of stopped members have lost: an account, a binary, a unit, options or certificates.
+//! Plans the installation of what the hosts of members have lost: an account, a binary, a unit, options or certificates.
 //!
 //! It is a run of its own, before the repair that the user has asked for. That is then planned for whole members, with all its
 //! checks, instead of for a prediction of them.
@@ -32,7 +32,7 @@ use crate::units::{MemberName, Problem, Version};
 /// The command that asks for the parts.
 #[derive(Clone, Copy)]
 pub(crate) enum PartsRequest<'a> {
-    /// It leaves out the members whose parts only a backup has, and those without data that it would not start.
+    /// It leaves out the members that it would not start, and those whose parts only a backup has.
     Apply { replace: &'a [MemberName] },
     /// `arguments` repeat the restore.
     Restore { recorded: &'a ClusterSetup, arguments: &'a [String] },
@@ -44,7 +44,9 @@ impl PartsRequest<'_> {
         let view = incomplete.member.view;
         // A replacement creates a managed member from scratch.
         let will_start = view.has_data() || (replace.contains(&view.name) && !cluster.runtime.is_managed());
-        will_start && incomplete.parts.iter().all(|part| can_be_derived(cluster, survey, part))
+        will_start
+            && !incomplete.member.has_process()
+            && incomplete.parts.iter().all(|part| can_be_derived(cluster, survey, part))
     }
 }
 

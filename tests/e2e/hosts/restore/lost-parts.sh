@@ -17,6 +17,7 @@ set_up() { # LAYOUT
       on_host "$host" "id etcd || useradd -r etcd; install -d -o $account /srv/etcd"
     done
     lab_etcd 3.5.37 --tls --config env --user "$account" --data /srv/etcd/data --set wal-dir=/srv/etcd/wal
+    rm -rf "${WORK:?}/$1" "$WORK/$1.store"
     import_lab "$1" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
   else
     use_lab_spec "$1" create 'release = "3.5.37"'
@@ -111,9 +112,22 @@ assert_eq "$(on_host h2 pidof etcd)" "$process" "the process of h2"
 assert_eq "$(on_host h1 'chmod 755 /srv; stat -c %i /srv/etcd/data')" "$(<"$WORK/inode")" "the data directory of h1"
 follow_status
 
+log "a member that runs without its optional environment file, and one whose unit only systemd still has"
+on_host h2 'sed -i "s|^EnvironmentFile=|Environment=ETCD_NAME=h2 ETCD_DATA_DIR=/srv/etcd/data ETCD_WAL_DIR=/srv/etcd/wal\n&-|" /etc/systemd/system/etcd.service
+  rm /etc/default/etcd; systemctl daemon-reload; systemctl --no-block restart etcd'
+on_host h3 rm /etc/systemd/system/etcd.service
+wait_for 30 "h2 runs with defaults" on_host h2 'ss -ltn | grep 127.0.0.1:2380'
+run_expect 2 quorate status
+assert_contains "$OUT" "h2: it lacks /etc/default/etcd"
+assert_contains "$OUT" "restore -missing-files"
+run_expect 0 quorate restore -missing-files -auto-approve -age-key=key.txt -accept=backup-unproved
+on_host h2 systemctl restart etcd
+on_host h3 'test -f /etc/systemd/system/etcd.service && systemctl is-enabled etcd'
+wait_for 30 "all members serve" lab_etcdctl endpoint health
+
 for index in "${!layouts[@]}"; do
   layout=${layouts[index]}
-  [[ $index == 0 ]] || set_up "$layout"
+  set_up "$layout"
   for number in "${!parts[@]}"; do
     part=${parts[number]} turn=$((number + ${QUORATE_TEST_SEED:-0})) layout_count=4
     # The first two layouts have an account.

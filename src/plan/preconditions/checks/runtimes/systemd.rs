@@ -4,6 +4,7 @@ use super::RuntimePlanner;
 use crate::facts::inventory::{EtcdProcess, HostFacts, MemberFacts, UnitFacts};
 use crate::facts::settings::SettingsKind;
 use crate::facts::survey::{MemberState, SurveyedMember};
+use crate::health::missing_parts;
 use crate::health::traces;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
@@ -84,6 +85,9 @@ fn pre_start_line_with_binary(facts: &MemberFacts) -> Option<&str> {
 
 /// Checks the state of the unit. `declared` describes where the spec sets the unit name.
 fn unit_state(declared: &dyn Fn() -> String, unit: &UnitFacts, member: &SurveyedMember<'_>, findings: &mut Findings) {
+    if unit.load_state == "loaded" && missing_parts::lacks_unit(member) {
+        return findings.rule(PlanRule::UnitLoaded).member(member.view).refuse(missing_parts::deleted_unit(&unit.name));
+    }
     let mut refuse = |rule: PlanRule, seen: String, must: &str, fix: String| {
         findings.rule(rule).member(member.view).refuse(Problem::observed(seen).expected(must).fix(fix));
     };
