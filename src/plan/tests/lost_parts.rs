@@ -229,7 +229,8 @@ fn a_lost_part_without_data_is_installed_again_and_the_data_stays() {
             installed.push(action.member.as_str());
         }
         assert_eq!(installed, case.members);
-        assert!(unwrapped(&render_plan(&plan)).contains("give m1 what it lacks"));
+        let shown = unwrapped(&render_plan(&plan));
+        assert!(shown.contains("install missing parts"), "{shown}");
 
         let whole = case.stopped();
         let start = plan_command(&whole, &first_advice(&whole)).unwrap();

@@ -23,7 +23,8 @@ main() {
 # of the old one, including the rollback points.
 find_former_numbers() { # PATH...
     for path in "$@"; do
-        uid=$(stat -L -c %u -- "$path" 2>/dev/null) && ! getent passwd "$uid" >/dev/null || continue
+        uid=$(stat -L -c %u -- "$path" 2>/dev/null) || continue
+        ! getent passwd "$uid" >/dev/null || continue
         gid=$(stat -L -c %g -- "$path")
         ! getent group "$gid" >/dev/null || gid=
         return 0

@@ -28,7 +28,8 @@ main() {
 
 # A new file system belongs to root, and etcd must be able to write to its data directory.
 open_mount_point() {
-    owner=$(stat -c %U -- "$unit") && [ "$owner" != root ] && id -u -- "$owner" >/dev/null 2>&1 && is_privileged || return 0
+    owner=$(stat -c %U -- "$unit") || return 0
+    { [ "$owner" != root ] && id -u -- "$owner" >/dev/null 2>&1 && is_privileged; } || return 0
     is_writable_by "$owner" "$real" || must "giving $real to $owner" give_to "$owner" "$real"
 }
 
