@@ -275,8 +275,7 @@ fn certification_step(cluster: &Cluster, incomplete: &Incomplete<'_>) -> Option<
         extends: false,
         has_new_keys: true,
     };
-    let action =
-        MembershipAction { member: declared.name.clone(), change: MembershipChange::Certify(certification.into()) };
+    let action = MembershipAction { member: declared.name.clone(), change: MembershipChange::Certify(certification) };
     Some(Step::new(Action::Membership(action), "its certificates are missing, and the spec has their CA"))
 }
 
