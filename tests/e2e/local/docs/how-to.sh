@@ -175,6 +175,8 @@ run_elsewhere rehearse
 run_elsewhere static-pods containers rebuild
 # local/stores/basic.sh
 run_elsewhere shared-state backups#encrypt-backups
+# local/s3/versions.sh
+run_elsewhere backups#get-back-deleted-or-overwritten-backups
 # hosts/statefulsets/basic.sh
 run_elsewhere statefulsets leave-bitnami
 # local/external/basic.sh imports by URL, and hosts/observe/unknown-runtime.sh over SSH.
