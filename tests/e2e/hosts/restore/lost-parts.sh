@@ -113,7 +113,7 @@ assert_eq "$(on_host h1 'chmod 755 /srv; stat -c %i /srv/etcd/data')" "$(<"$WORK
 follow_status
 
 log "a member that runs without its optional environment file, and one whose unit only systemd still has"
-on_host h2 'sed -i "s|^EnvironmentFile=|Environment=ETCD_NAME=h2 ETCD_DATA_DIR=/srv/etcd/data ETCD_WAL_DIR=/srv/etcd/wal\n&-|" /etc/systemd/system/etcd.service
+on_host h2 'sed -i "s|^EnvironmentFile=|Environment=ETCD_NAME=h2 ETCD_DATA_DIR=/srv/etcd/data ETCD_WAL_DIR=/srv/etcd/wal\n&|" /etc/systemd/system/etcd.service
   rm /etc/default/etcd; systemctl daemon-reload; systemctl --no-block restart etcd'
 on_host h3 rm /etc/systemd/system/etcd.service
 wait_for 30 "h2 runs with defaults" on_host h2 'ss -ltn | grep 127.0.0.1:2380'
