@@ -88,7 +88,7 @@ pods=$(pod_uids -l app=kv)
 sed -i 's/uid *= "/&other-/' "$WORK/other/cluster.hcl"
 SPEC=$WORK/other run_expect 1 quorate restart -auto-approve
 assert_contains "$ERR" "is not the declared one"
-sed -i -e '/uid *= /d' -e '/context *= /d' -e '/identity *= /d' "$WORK/other/cluster.hcl"
+sed -i -e '/uid *= /d' -e '/context *= /d' "$WORK/other/cluster.hcl"
 SPEC=$WORK/other run_expect 1 quorate restart -auto-approve
 assert_contains "$ERR" "-accept=context-unpinned"
 assert_contains "$ERR" "$(kubectl get statefulset kv -o 'jsonpath={.metadata.uid}')"

@@ -89,7 +89,8 @@ fn review(
         }
     } else {
         manager::warn(plan, cluster, inventory, set, &mut findings);
-        if declared.uid.is_none() && declared.context.is_none() && cluster.identity.is_none() {
+        // A pinned identity does not count: one chart gives the same cluster ID in every Kubernetes cluster.
+        if declared.uid.is_none() && declared.context.is_none() {
             let problem = Problem::observed("this plan is for the current context, whichever that is");
             let fix = format!("If that is the right one, add uid = \"{}\" to the runtime block", set.uid);
             let rule = if plan.kind().only_reads() { PlanRule::ClusterIdentity } else { PlanRule::ContextUnpinned };
