@@ -175,7 +175,8 @@ fn own_paths(section: &Section, cx: &mut Cx) -> BTreeMap<String, String> {
     for (option, Placed { value, site }) in section.map("paths", cx).unwrap_or_default() {
         let takes_path =
             (option.ends_with("-file") && option != "config-file") || matches!(&*option, "wal-dir" | "log-outputs");
-        let Some(path) = value.to_text().filter(|_| takes_path && !value.contains_secret()) else {
+        let text = if takes_path && !value.contains_secret() { value.to_text() } else { None };
+        let Some(path) = text else {
             let detail = "Each entry must be an option of etcd that names a file, with its path, as in { cert-file = \"/etc/etcd/m4.crt\" }.";
             cx.reports.error(SpecRule::Value, site, "Invalid paths", detail);
             continue;

@@ -110,12 +110,12 @@ impl<'a> DroppedOptions<'a> {
             _ if has_effect && (!is_replaceable || !successors.is_empty()) => Consequence::TurnsOff,
             _ => Consequence::Harmless,
         };
-        let since = match (gone_after, comes_with.filter(|_| path.is_downgrade())) {
-            (_, Some(first)) => format!(" (added in {first})"),
-            (Some(last), None) => format!(" (last supported in {last})"),
-            (None, None) => String::new(),
+        let since = match (gone_after, comes_with) {
+            (_, Some(first)) if path.is_downgrade() => format!(" (added in {first})"),
+            (Some(last), _) => format!(" (last supported in {last})"),
+            (None, _) => String::new(),
         };
-        let advice = advice.filter(|_| !path.is_downgrade());
+        let advice = if path.is_downgrade() { None } else { advice };
         Some(DroppedOption { option, consequence, successors, since, advice, is_known_to_running })
     }
 
@@ -191,8 +191,10 @@ impl<'a> DroppedOptions<'a> {
             for (name, value) in &dropped.successors {
                 let position = all.iter().position(|successor| successor.name == *name).unwrap_or_else(|| {
                     let existing = self.facts.option(name);
-                    let kept_gates = existing.filter(|_| name == FEATURE_GATES);
-                    let value = kept_gates.map_or(value, |existing| &existing.value).clone();
+                    let value = match existing {
+                        Some(gates) if name == FEATURE_GATES => gates.value.clone(),
+                        _ => value.clone(),
+                    };
                     all.push(Successor {
                         name: name.clone(),
                         value,

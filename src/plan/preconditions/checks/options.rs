@@ -73,7 +73,10 @@ fn offer_rewrite(
         return;
     }
     let has_step = path.from != path.to || !next_options::refusals(cluster, member, knowledge).is_empty();
-    let Some(rewritten) = settings::proposed(cluster, path, member, knowledge).filter(|_| has_step) else { return };
+    if !has_step {
+        return;
+    }
+    let Some(rewritten) = settings::proposed(cluster, path, member, knowledge) else { return };
     let Some(change) = &rewritten.change else { return };
     let after_rewrite = |path: &Transition| {
         let mut remaining = Findings::default();
