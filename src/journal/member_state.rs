@@ -99,6 +99,10 @@ impl Members {
             let stopped = self.0.values_mut().filter(|member| member.phase == MemberPhase::Stopped);
             stopped.for_each(|member| member.phase = MemberPhase::InDoubt);
         }
+        // A learner whose promotion fails is retired again.
+        if let (Operation::Promote(name, _), EffectResult::Failed { .. }) = (operation, result) {
+            self.member(name).phase = MemberPhase::InDoubt;
+        }
         let Some((transition, names)) = operation.transition() else { return };
         for name in names {
             let member = self.member(name);
