@@ -14,7 +14,7 @@ use crate::plan::model::Plan;
 use crate::plan::rules::PlanRule;
 use crate::session::frontend::{ApplyProgress, Approval, Completed, Frontend};
 use crate::session::{Change, Events, Observer, Planned, Planner, Ran, Session, SessionError};
-use crate::units::{MemberName, Span};
+use crate::units::Span;
 use crate::view::stage_text;
 
 /// Runs a command that locks the cluster, plans once, asks for approval and executes the plan. The plan is shown before
@@ -166,13 +166,6 @@ impl Frontend for TerminalFrontend<'_> {
                 screen.out.write(&stage_text(plan, completed.rungs, shown, screen.style()));
             }
             ApplyProgress::Planned(plan) | ApplyProgress::NextStage { plan, .. } => screen.show_plan(plan),
-            ApplyProgress::BaselineAccepted(members) => screen.notice(format!(
-                "the startup options of {} changed since they were last approved, and are now the drift baseline",
-                members.iter().map(MemberName::as_str).collect::<Vec<_>>().join(", ")
-            )),
-            ApplyProgress::BaselineReplaced => screen.notice(
-                "the drift baseline was damaged, and now has the members' current units and options".to_owned(),
-            ),
             ApplyProgress::RunEnded => {
                 if let Some(signals) = self.signals.get() {
                     signals.end_run_of(&self.session.cluster.name);

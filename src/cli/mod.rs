@@ -22,6 +22,7 @@ mod frontend;
 mod guard;
 mod inventory;
 mod records;
+mod refresh;
 mod screen;
 pub mod session;
 mod signals;

@@ -14,7 +14,7 @@ use crate::spec::{did_you_mean, quoted};
 use crate::units::{ConstFix, Fix, Invocation, Problem, const_fix, fix, listed};
 
 /// Options that users know from Terraform, each with a hint about quorate's equivalent.
-const FOREIGN_OPTIONS: [(&str, ConstFix); 10] = [
+const FOREIGN_OPTIONS: [(&str, ConstFix); 9] = [
     (
         "target",
         const_fix!(
@@ -29,7 +29,6 @@ const FOREIGN_OPTIONS: [(&str, ConstFix); 10] = [
     ("lock", const_fix!("locking cannot be disabled; run ", quorate!("unlock"), " to remove a stale lock")),
     ("lock-timeout", const_fix!("a run does not wait for a lock; it fails and reports the holder")),
     ("refresh", const_fix!("every plan observes the live cluster")),
-    ("refresh-only", const_fix!("run ", quorate!("drift"), " to check the cluster without changing it")),
     ("destroy", const_fix!("run ", quorate!("destroy"), ", which shows its plan before it asks")),
 ];
 
@@ -56,7 +55,7 @@ const FOREIGN_COMMANDS: &[(&str, ConstFix)] = &[
             " to undo the last upgrade"
         ),
     ),
-    ("refresh", const_fix!("every plan observes the live cluster; run ", quorate!("status"), " to see its state")),
+    ("refresh", const_fix!("run ", quorate!("apply", "-refresh-only"), " to review and accept manual changes")),
     ("output", const_fix!("run ", quorate!("status", "-json"), " for addresses, versions and other details")),
     ("snapshot", const_fix!("run ", quorate!("backup"), " to take and verify a snapshot")),
 ];

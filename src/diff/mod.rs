@@ -12,6 +12,7 @@ pub(crate) mod kubeadm;
 pub(crate) mod members;
 pub(crate) mod obsolete;
 pub(crate) mod options;
+mod reverts;
 pub(crate) mod tls;
 pub(crate) mod tools;
 mod urls;
@@ -53,6 +54,12 @@ pub(crate) enum Aspect {
     /// The cluster version lags, a downgrade is enabled, or a member would start on another binary.
     UnfinishedVersion,
     Options,
+    /// A manual change of a member's options, unit or binary that `apply` reverts, or an option that the spec has dropped.
+    ManualChange,
+    /// The modes of a created member's files.
+    Modes,
+    /// A member's unit would not start at boot.
+    Disabled,
     DataDir,
     Certificates,
     /// The member list has other peer URLs than the member's options.
@@ -101,6 +108,9 @@ impl Diff {
             record(Aspect::Running, members::running(member));
             record(Aspect::Version, versions::running(&cluster, member));
             record(Aspect::Options, options::compare(&cluster, member, input.knowledge));
+            for (aspect, problems) in reverts::differences(member) {
+                record(aspect, Ok(problems));
+            }
             record(Aspect::DataDir, data::compare(&cluster, member));
             record(Aspect::ListedUrls, locator.compare_listed(member));
             for change in UrlChange::ALL {

@@ -18,6 +18,14 @@ pub(crate) fn differs(facts: &MemberFacts, name: &str, declared: &str, knowledge
     !is_as_declared(name, live(facts, name, knowledge), declared)
 }
 
+/// An empty value counts as unset.
+pub(crate) fn describe(name: &str, value: Option<&str>) -> String {
+    match value {
+        None | Some("") => format!("{name} is not set"),
+        Some(value) => format!("{name} = \"{value}\""),
+    }
+}
+
 pub(super) fn compare(cluster: &Cluster, member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Judged {
     let options = match &member.view.pod {
         Some(pod) if member.view.access() == MemberAccess::EtcdApi && member.etcd().is_some() => &pod.options,
@@ -27,12 +35,11 @@ pub(super) fn compare(cluster: &Cluster, member: &SurveyedMember<'_>, knowledge:
     let (guessed, known): (Vec<_>, Vec<_>) = cluster.settings.iter().partition(|(name, _)| is_guessed(name));
     let mut problems = Vec::new();
     for (name, declared) in known {
-        let found = match crate::settings::live_among(options, name, knowledge) {
-            live if is_as_declared(name, live, declared) => continue,
-            Some(value) => format!("{name} = \"{value}\""),
-            None => format!("{name} is not set"),
-        };
-        let problem = Problem::new(format!("{name} = \"{declared}\""), found).about(name);
+        let live = crate::settings::live_among(options, name, knowledge);
+        if is_as_declared(name, live, declared) {
+            continue;
+        }
+        let problem = Problem::new(describe(name, Some(declared)), describe(name, live)).about(name);
         problems.push(match cluster.rollout.settings {
             SettingsPolicy::Keep => problem,
             SettingsPolicy::Rewrite => problem.fix(fix!(

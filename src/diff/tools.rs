@@ -32,6 +32,8 @@ pub(crate) fn outdated(
             ToolFile::Binary { version, .. } if version.as_ref() != Some(&cluster.version) => version.clone(),
             // Commands such as `snapshot restore` have moved to etcdutl, so a new etcdctl alone would lose them.
             ToolFile::Absent if matches!(tools.etcdctl, ToolFile::Binary { .. }) => None,
+            // A created member had both.
+            ToolFile::Absent if cluster.runtime.shared_install_path().is_some() => None,
             ToolFile::Binary { .. } | ToolFile::Absent | ToolFile::Wrapper => continue,
         };
         outdated.push(OutdatedTool { program, path: path_beside(&binary.path, program), version });

@@ -37,22 +37,25 @@ struct StoredFinding {
     declared: String,
     found: String,
     todo: Fix,
+    /// How a unit or a manifest has changed, without etcd's options and without secrets.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    diff: Vec<String>,
 }
 
 impl Serialize for Finding {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let todo = self.joined_fix();
-        let Self { rule: check, member, host, subject, expected: declared, observed: found, .. } = self.clone();
-        StoredFinding { check, severity: check.severity(), member, subject, host, declared, found, todo }
+        let Self { rule: check, member, host, subject, expected: declared, observed: found, diff, .. } = self.clone();
+        StoredFinding { check, severity: check.severity(), member, subject, host, declared, found, todo, diff }
             .serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Finding {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let StoredFinding { check, member, subject, host, declared, found, todo, .. } =
+        let StoredFinding { check, member, subject, host, declared, found, todo, diff, .. } =
             StoredFinding::deserialize(deserializer)?;
-        Ok(Self { member, host, ..Problem::new(declared, found).about(subject).fix(todo).under(check) })
+        Ok(Self { member, host, diff, ..Problem::new(declared, found).about(subject).fix(todo).under(check) })
     }
 }
 

@@ -1,10 +1,11 @@
 //! Records the checks of each member: those of its health, and whether it matches the spec and would survive a restart.
 
+use super::manual::ManualChanges;
 use super::restart::unless_untried;
 use crate::diff::{Aspect, Diff, UrlChange};
 use crate::drift::judge::Judge;
 use crate::drift::memory::format_duration;
-use crate::drift::{CertificateEnd, Check, Input, RunOutcome, baseline, runtimes};
+use crate::drift::{CertificateEnd, Check, Input, runtimes};
 use crate::facts::inventory::CertificateFacts;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::certificates::{at_next_start, describe, readable, valid};
@@ -21,14 +22,13 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>
     let mut record = |check, judged| judge.record(check, Some(member.view), judged);
     let unless_empty_cluster =
         |judged| if is_without_data(survey) { Err(NotMade::not_applicable("no member has any data")) } else { judged };
+    let manual = ManualChanges::find(input, survey, member);
     for check in Check::ALL {
         let judged = match check {
             Check::MemberFound => Some(unless_empty_cluster(member::found(input.cluster, member))),
             Check::MemberHasData => Some(unless_empty_cluster(member::has_data(member))),
             Check::MemberRunning => Some(unless_empty_cluster(member::running(member))),
-            Check::PeerUrlsUnchanged => {
-                Some(require_usable_baseline(input).and_then(|()| baseline::check_peer_urls(input, member)))
-            }
+            Check::PeerUrlsUnchanged => Some(manual.peer_urls.clone()),
             _ => check.definition().judge_member(survey, member, input.knowledge),
         };
         if let Some(judged) = judged {
@@ -37,14 +37,15 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>
     }
     record(Check::VersionAsDeclared, compared(Aspect::Version));
     record(Check::BinaryOnDisk, binary_too_old(input, survey, member).unwrap_or_else(|| binary_on_disk(member)));
-    record(Check::BinaryOfRelease, binary_of_release(input, survey, member));
-    for (check, judged) in runtimes::checks(input, member) {
+    record(Check::BinaryOfRelease, binary_of_release(input, survey, member, &manual));
+    for (check, judged) in runtimes::checks(input, member, &manual) {
         record(check, judged);
     }
     record(Check::SettingsAsDeclared, compared(Aspect::Options));
-    let options = facts(member)
-        .and_then(|facts| require_usable_baseline(input).and_then(|()| baseline::options(input, member, facts)));
-    record(Check::OptionsUnchanged, options);
+    record(Check::OptionsUnchanged, manual.options);
+    if let Some(modes) = manual.modes {
+        record(Check::ModesAsCreated, modes);
+    }
     record(Check::DataDirAsDeclared, compared(Aspect::DataDir));
     record(Check::NextStart, next_start(input, member));
     record(
@@ -129,13 +130,19 @@ fn binary_on_disk(member: &SurveyedMember<'_>) -> Judged {
 }
 
 /// Compares a binary with the release only if it reports the declared version. Another version has its own finding.
-fn binary_of_release(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Judged {
+fn binary_of_release(
+    input: &Input<'_>,
+    survey: &Survey<'_>,
+    member: &SurveyedMember<'_>,
+    manual: &ManualChanges,
+) -> Judged {
     let host = host(member)?;
     let facts = facts(member)?;
     let declared = &input.cluster.version;
     let pin = input.releases.iter().find(|pin| pin.version == *declared && pin.arch == host.arch);
-    let Some(release) = pin.and_then(|pin| pin.binaries.get("etcd")) else {
-        let known = require_usable_baseline(input).ok().and_then(|()| baseline::binary(input, member));
+    let staged = if manual.reverts.running_binary { host.staged.get(declared).copied() } else { None };
+    let Some(release) = pin.and_then(|pin| Some(pin.binaries.get("etcd")?.sha256)).or(staged) else {
+        let known = manual.binary.clone();
         let changed = known.clone().filter(|found| !found.is_empty());
         return changed.or(compare_binary_with_peers(survey, member)).or(known).ok_or_else(|| {
             let arch = &host.arch;
@@ -154,12 +161,12 @@ fn binary_of_release(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMe
     let mismatches: Vec<String> = mismatches
         .into_iter()
         .filter_map(|(what, digest)| Some((what, digest?)))
-        .filter(|(_, digest)| *digest != release.sha256)
+        .filter(|(_, digest)| *digest != release)
         .map(|(what, digest)| format!("{what} sha256 {}", digest.short()))
         .collect();
     one((!mismatches.is_empty()).then(|| {
         Problem::new(
-            format!("etcd {declared}, sha256 {}", release.sha256.short()),
+            format!("etcd {declared}, sha256 {}", release.short()),
             format!("{}: {}", facts.binary.path, mismatches.join(", ")),
         )
     }))
@@ -181,19 +188,6 @@ fn compare_binary_with_peers(survey: &Survey<'_>, member: &SurveyedMember<'_>) -
     let version = member.etcd().map(|etcd| etcd.server_version.to_string()).unwrap_or_default();
     let declared = format!("etcd {version} as on the other members, sha256 {}", most_common.short());
     Some(vec![Problem::new(declared, format!("the process runs sha256 {}", own.short()))])
-}
-
-/// Checks that the baseline is usable. An unfinished run may have changed members without recording their final state.
-pub(super) fn require_usable_baseline(input: &Input<'_>) -> Result<(), NotMade> {
-    match &input.memory.last_run {
-        Ok(Some(run)) if run.outcome == RunOutcome::UnderWay => {
-            Err(NotMade::not_applicable("a run is in progress and may change it"))
-        }
-        Ok(Some(run)) if run.outcome != RunOutcome::Succeeded && !input.memory.is_baseline_newer_than(run) => {
-            Err(NotMade::not_applicable("the last run did not finish, and may have changed it"))
-        }
-        _ => Ok(()),
-    }
 }
 
 fn next_start(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {

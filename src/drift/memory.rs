@@ -124,7 +124,7 @@ fn replacement(input: &Input<'_>) -> Judged {
     }
 }
 
-/// Reports an unsuccessful run until the cluster matches the spec and its state has been accepted as the baseline.
+/// Reports an unsuccessful run until the cluster matches the spec, and `apply` has confirmed that.
 fn last_run(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
     let LastRun { id, outcome } = match &input.memory.last_run {
         Ok(Some(run)) if input.memory.is_baseline_newer_than(run) && is_as_declared(input, survey) => {
@@ -148,15 +148,9 @@ fn last_run(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
         RunOutcome::Unreadable { reason } => format!("cannot be read: {reason}"),
     };
     if is_as_declared(input, survey) {
-        // The run may have changed startup options. Until they are accepted, its changes cannot be distinguished from
-        // manual ones.
-        let text = Problem::new(
-            "the state that the last run left has been accepted",
-            format!(
-                "run {id} {how}; the members have the declared version, but their startup options have not been accepted"
-            ),
-        );
-        let accept = fix!("run ", quorate!("apply"), ", which accepts the members as they are if it has nothing to do");
+        let text =
+            Problem::new("the last run has finished", format!("run {id} {how}; the members have the declared version"));
+        let accept = fix!("run ", quorate!("apply"), ", which ends this finding if it has nothing to do");
         // A paused restart, reboot or defragmentation leaves no difference from the spec, so `apply` would abandon it.
         let hint = match outcome {
             RunOutcome::Held => {

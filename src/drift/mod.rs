@@ -14,6 +14,8 @@ mod fixes;
 mod host;
 mod judge;
 pub(crate) mod latest;
+pub(crate) mod left;
+mod manual;
 pub(crate) mod memory;
 pub(crate) mod muting;
 mod restart;
@@ -33,6 +35,7 @@ pub use baseline::Baseline;
 pub(crate) use cluster::compares_hashes;
 pub use finding::Finding;
 use judge::Judge;
+pub(crate) use manual::with_reverts;
 use restart::RestartBlockers;
 use serde::{Deserialize, Serialize};
 
@@ -63,6 +66,8 @@ pub struct Input<'a> {
     pub knowledge: &'a Knowledge,
     /// The declared release for each architecture, if it is on this machine. A drift check never fetches a release.
     pub releases: &'a [ReleasePin],
+    /// The user's template for the units that quorate creates.
+    pub unit_template: Option<&'a str>,
     pub memory: &'a Memory,
     pub now: Timestamp,
 }
@@ -90,7 +95,7 @@ impl Memory {
         self.as_left.as_ref().is_some_and(|as_left| as_left.was_damaged)
     }
 
-    /// Returns whether the members' startup options have been accepted as the baseline since `run`.
+    /// Returns whether `apply` has found nothing left to do since `run`.
     fn is_baseline_newer_than(&self, run: &LastRun) -> bool {
         self.as_left.as_ref().is_some_and(|as_left| as_left.is_after_run(&run.id))
     }

@@ -186,7 +186,16 @@ pub(crate) fn with_baseline(
         log_damage: None,
         as_left,
     };
-    let input = drift::Input { cluster, policy: &policy, inventory, knowledge, releases: &[], memory: &memory, now };
+    let input = drift::Input {
+        cluster,
+        policy: &policy,
+        inventory,
+        knowledge,
+        releases: &[],
+        unit_template: None,
+        memory: &memory,
+        now,
+    };
     let Drift { findings: mut wrong, causes, checks, .. } = drift::find(&input, extras);
     // The health of an undeclared member is unknown, so a cluster with one cannot be called healthy.
     let affects_health = |check: Check| check.nature() == Nature::Unhealthy || check == Check::MemberDeclared;

@@ -59,19 +59,21 @@ impl DriftScenario {
         self
     }
 
+    pub(crate) fn input(&self) -> Input<'_> {
+        Input {
+            cluster: &self.situation.cluster,
+            policy: &self.policy,
+            inventory: &self.situation.inventory,
+            knowledge: &KNOWLEDGE,
+            releases: &self.situation.releases,
+            unit_template: None,
+            memory: &self.memory,
+            now: now(),
+        }
+    }
+
     pub(crate) fn drift(&self) -> Drift {
-        find(
-            &Input {
-                cluster: &self.situation.cluster,
-                policy: &self.policy,
-                inventory: &self.situation.inventory,
-                knowledge: &KNOWLEDGE,
-                releases: &self.situation.releases,
-                memory: &self.memory,
-                now: now(),
-            },
-            &Extras::default(),
-        )
+        find(&self.input(), &Extras::default())
     }
 
     /// Asserts that exactly these checks have findings, and returns the findings.

@@ -45,6 +45,12 @@ pub struct Replacement {
     /// The restored data has today's leases or users, so it cannot be made again from the backup alone.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_holdings: bool,
+    /// The run that began it was given `-restore-leases`. Some members may have the result, so it holds until the end.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub restores_leases: bool,
+    /// The same for `-restore-users`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub restores_users: bool,
     /// The members that are started first, together. They are exactly a quorum.
     pub first: Vec<MemberName>,
     /// The other members, started one at a time in this order.
@@ -82,8 +88,12 @@ impl Replacement {
     /// the ID of its own run, with `.1`.
     pub(crate) fn is_undone_in(&self, data: &DataDirFacts) -> bool {
         let is_previous = data.not_put_in_place && !data.set_aside.iter().any(|run| Some(run) == self.id.as_ref());
-        let is_later = |run: &String| run.ends_with(".1") && Some(run) > self.id.as_ref();
-        self.kind == ReplacementKind::Restore && is_previous && data.set_aside.iter().any(is_later)
+        self.kind == ReplacementKind::Restore && is_previous && self.undone_by(data).next().is_some()
+    }
+
+    /// Returns the IDs under which `rollback -undo-restore` has moved the restored data aside.
+    pub(crate) fn undone_by<'a>(&'a self, data: &'a DataDirFacts) -> impl Iterator<Item = &'a String> {
+        data.set_aside.iter().filter(|run| run.ends_with(".1") && Some(*run) > self.id.as_ref())
     }
 
     /// Returns where the data that this replacement has moved aside may be. A mount point stays, and its `member` moves.

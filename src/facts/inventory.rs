@@ -22,7 +22,7 @@ pub(crate) use member::{
     BOOTSTRAP_OPTIONS, BinaryFacts, CertificateFacts, DeniedFile, MemberFacts, NextStart, OptionFact, OptionSource,
     OwningPackage, PackageManager, Permission, RestartFacts, Validity,
 };
-pub(crate) use vitals::{Dial, DialOutcome, Limit, PeerIdentity, RecentLog, Untried, Vitals};
+pub(crate) use vitals::{Dial, DialOutcome, KeyFile, Limit, PeerIdentity, RecentLog, Untried, Vitals};
 
 pub(crate) use crate::etcd::{Alarm, HashKv, KeyUsage, ListedMember, Metrics, Usage};
 use crate::facts::identity::{HostMarker, Identification, IdentityRecord, RebuildAttempt};

@@ -77,9 +77,17 @@ async fn read(
 
 /// Copies the database in `data_dir` to `dir` on the controller, if it can be read.
 pub(crate) async fn copy_database(host: &Host, data_dir: &str, dir: &Path) -> Result<Option<NamedTempFile>, ReadError> {
+    copy_database_file(host, &format!("{data_dir}/member/snap/db"), dir).await
+}
+
+pub(crate) async fn copy_database_file(
+    host: &Host,
+    path: &str,
+    dir: &Path,
+) -> Result<Option<NamedTempFile>, ReadError> {
     let copy = NamedTempFile::new_in(dir)?;
     let mut file = tokio::fs::File::from_std(copy.reopen()?);
-    let is_whole = read(host, &format!("{data_dir}/member/snap/db"), &mut file, Bytes(u64::MAX)).await?;
+    let is_whole = read(host, path, &mut file, Bytes(u64::MAX)).await?;
     file.flush().await?;
     Ok(is_whole.then_some(copy))
 }

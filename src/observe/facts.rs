@@ -77,6 +77,8 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
         vitals.has_loaded_peer_authorities = super::restart::has_loaded_peer_authorities(output, setup, facts);
         vitals.untried = super::restart::untried(output, setup, facts);
         vitals.generated_certificates = generated_certificates(output, facts, now);
+        vitals.definition = super::definition::texts(output, facts);
+        vitals.key_files = super::definition::key_files(output, setup, facts);
         vitals.profile = super::profile::of(output, setup, facts, &vitals);
     }
     let mut host = HostFacts {

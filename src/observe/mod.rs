@@ -18,6 +18,7 @@ mod certificates;
 pub(crate) mod clients;
 mod container;
 pub(crate) mod data_check;
+mod definition;
 mod elections;
 mod endpoint;
 mod etcd_query;

@@ -109,6 +109,8 @@ interface! {
         async fn install_tool(&self, path: &str, staged: &str, digest: Sha256) -> Result<(), RuntimeError>
             => super::tools::install_tool(self, path, staged, digest).await;
         async fn restore_tool(&self, path: &str) -> Result<(), RuntimeError> => super::tools::restore_tool(self, path).await;
+        async fn set_mode(&self, path: &str, mode: &str) -> Result<(), RuntimeError>
+            => super::settings::set_mode(self, path, mode).await;
         async fn newest_raft_snapshot(&self, site: &Site) -> Result<Option<RaftSnapshot>, RuntimeError>
             => super::newest_raft_snapshot(self, site).await;
         async fn correct_raft_snapshot(&self, site: &Site, run: &str) -> Result<Option<String>, RuntimeError>

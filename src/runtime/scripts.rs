@@ -63,6 +63,7 @@ scripts! {
     REBOOT = "reboot", ["lib-boot.sh", "lib-activity.sh", "reboot.sh"];
     FIND_TOOL = "check a tool", ["lib-tools.sh", "find-tool.sh"];
     INSTALL_TOOL = "install a tool", ["lib-tools.sh", "lib-label.sh", "install-tool.sh"];
+    SET_MODE = "set the mode of a file", ["set-mode.sh"];
     RESTORE_TOOL = "restore a tool", ["lib-tools.sh", "restore-tool.sh"];
     WRITE_SETTINGS = "change the settings", ["lib-undo.sh", "write-settings.sh"];
     COPY_DATA = "copy the data directory", ["lib-patch.sh", "copy-data.sh"];

@@ -61,6 +61,11 @@ pub async fn restore_settings(host: &Host, back: &FileEdit, kept: &str) -> Resul
     apply_edit(host, &unmasked(host, back).await?, "place", None, Some(kept)).await
 }
 
+/// Gives a file or a directory an octal mode.
+pub(super) async fn set_mode(host: &Host, path: &str, mode: &str) -> Result<(), RuntimeError> {
+    run_script(host, scripts::SET_MODE, &[&check_path("file", path)?, mode], DEADLINE).await.map(drop)
+}
+
 async fn unmasked(host: &Host, edit: &FileEdit) -> Result<FileEdit, RuntimeError> {
     if !edit.kind.names_image() {
         return Ok(edit.clone());

@@ -32,7 +32,7 @@ pub(crate) use commands::sources::{LATEST, RestoreOrigin, latest_backup};
 pub use commands::stored_ids::StoredIds;
 pub(crate) use commands::{
     change_log, clean, copy, destroy, doctor, drift, fleet, follow, maintain, missing_parts, prepare_stop, recover,
-    rehearse, restore_keys, search_changes, state_clusters, unlisted,
+    refresh, rehearse, restore_keys, search_changes, state_clusters, unlisted,
 };
 pub(crate) use observation::identity;
 pub(crate) use observation::observer::{Existence, Observer};

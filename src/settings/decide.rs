@@ -56,12 +56,25 @@ pub fn decide(settings: &[Setting], context: &Context<'_>) -> Vec<Decision> {
         .map(|(index, setting)| decide_one((index, setting), settings, context, &mut gates))
         .collect();
     merge_gates(settings, &gates, context, &mut decisions);
+    remove_unwanted(settings, context, &mut decisions);
     for index in 0..decisions.len() {
         if let Err(why) = check_conflicts(index, settings, context, &mut decisions) {
             decisions[index] = Decision::Unfit(why);
         }
     }
     decisions
+}
+
+/// Removes the options that are declared empty. An overridden occurrence goes too, because it would take effect.
+fn remove_unwanted(settings: &[Setting], context: &Context<'_>, decisions: &mut [Decision]) {
+    let is_unwanted = |name: &str| (context.declared)(name) == Some("");
+    for (setting, decision) in settings.iter().zip(decisions) {
+        match decision {
+            Decision::Becomes(new) => new.retain(|(name, value)| !is_unwanted(name) && !value.is_empty()),
+            _ if is_unwanted(&setting.name) && !setting.value.is_empty() => *decision = Decision::Becomes(Vec::new()),
+            Decision::Stays | Decision::Unfit(_) => {}
+        }
+    }
 }
 
 /// A feature gate that replaces an option.
@@ -273,7 +286,7 @@ pub fn gates(value: &str) -> impl Iterator<Item = (&str, &str)> {
 /// Returns the new value of an option that the spec declares. In `feature-gates`, only the declared gates change,
 /// because the others may replace options that the user set.
 fn as_declared(name: &str, live: &str, declared: &str) -> String {
-    if name != FEATURE_GATES {
+    if name != FEATURE_GATES || declared.is_empty() {
         return if is_same(live, declared) || live == without_secrets(declared) { live } else { declared }.to_owned();
     }
     let mut all: Vec<(&str, &str)> = gates(live).collect();
@@ -286,6 +299,7 @@ fn as_declared(name: &str, live: &str, declared: &str) -> String {
             None => all.push((gate, value)),
         }
     }
+    all.retain(|(_, value)| !value.is_empty());
     all.iter().map(|(gate, value)| format!("{gate}={value}")).collect::<Vec<_>>().join(",")
 }
 
@@ -294,9 +308,9 @@ pub fn is_same(one: &str, other: &str) -> bool {
     one == other || GoDuration::parse(one).is_some_and(|duration| GoDuration::parse(other) == Some(duration))
 }
 
-/// Whether an option has the value that the spec declares.
+/// Whether an option has the value that the spec declares. An empty one means that the option is not set.
 pub fn is_as_declared(name: &str, live: Option<&str>, declared: &str) -> bool {
-    live.is_some_and(|live| as_declared(name, live, declared) == live)
+    live.map_or(declared.is_empty(), |live| as_declared(name, live, declared) == live)
 }
 
 /// Whether `version` would behave the same without the option.

@@ -20,6 +20,7 @@ mod member;
 pub(crate) mod mounts;
 mod preview;
 mod probes;
+pub(crate) mod revert;
 #[cfg(test)]
 mod tests;
 mod unit;

@@ -426,6 +426,10 @@ impl MemberHost for SimMember<'_> {
         unreachable!("the model's hosts have no tools")
     }
 
+    async fn set_mode(&self, _path: &str, _mode: &str) -> Result<(), RuntimeError> {
+        unreachable!("the model's files have no modes")
+    }
+
     async fn correct_raft_snapshot(&self, _site: &Site, _run: &str) -> Result<Option<String>, RuntimeError> {
         unreachable!("the model's raft always has the listed voters")
     }

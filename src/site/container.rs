@@ -11,7 +11,7 @@ use crate::units::is_below;
 const PKI_DIR: &str = "/etc/etcd/pki";
 
 /// Returns the directories that the container sees at the host's own paths, and whether each is read-only.
-fn mounts(spec: &CreateSpec) -> Result<BTreeMap<String, bool>, SiteError> {
+pub(crate) fn mounts(spec: &CreateSpec) -> Result<BTreeMap<String, bool>, SiteError> {
     let parent = |path: &str| check_path("mounted directory", path.rsplit_once('/').map_or("", |(parent, _)| parent));
     let site = spec.locate()?;
     let mut mounts = BTreeMap::from([(PKI_DIR.to_owned(), true)]);

@@ -37,7 +37,7 @@ pub struct CreateSpec {
     /// Every member of the new cluster, with its peer URL.
     pub initial_cluster: Vec<(MemberName, String)>,
     pub token: String,
-    /// The declared options, by flag name without leading dashes. They override the URL fields.
+    /// The declared options, by flag name without leading dashes. They override the URL fields, and an empty one is left out.
     pub settings: BTreeMap<String, String>,
     /// The environment variables that the release needs on this host, such as ETCD_UNSUPPORTED_ARCH.
     pub environment: BTreeMap<String, String>,
@@ -143,7 +143,9 @@ pub(crate) fn member_args(spec: &CreateSpec) -> Result<Vec<String>, SiteError> {
         if !plain {
             return Err(invalid("setting", name, "is not a valid flag name"));
         }
-        options.push((name, value.clone()));
+        if !value.is_empty() {
+            options.push((name, value.clone()));
+        }
     }
     options.into_iter().map(|(name, value)| one_line(format!("--{name}={value}"))).collect()
 }

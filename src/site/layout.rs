@@ -1,6 +1,6 @@
 //! Where each runtime keeps a member on its host.
 
-use super::{ContainerSite, ImageSite, Service, Site, SiteError, check_path, check_unit};
+use super::{ContainerSite, CreateSpec, ImageSite, Service, Site, SiteError, check_path, check_unit};
 use crate::facts::inventory::{ContainerFacts, Engine};
 use crate::facts::settings::SettingsKind;
 use crate::spec::capabilities::DEFAULT_DATA_DIR;
@@ -35,6 +35,10 @@ pub(crate) trait Layout {
     fn working_dir(&self, _name: &MemberName) -> String {
         "/".to_owned()
     }
+    /// The unit or the manifest of a member that quorate creates, if the runtime has one. An image's name is masked.
+    fn definition(&self, _spec: &CreateSpec) -> Option<Result<String, SiteError>> {
+        None
+    }
 }
 
 pub(crate) fn layout(runtime: &Runtime) -> &dyn Layout {
@@ -55,6 +59,10 @@ impl Layout for Systemd {
 
     fn site(&self, _name: &MemberName, known: KnownPaths<'_>) -> Result<Site, SiteError> {
         systemd_site(self, known)
+    }
+
+    fn definition(&self, spec: &CreateSpec) -> Option<Result<String, SiteError>> {
+        Some(super::render_unit(spec))
     }
 }
 
@@ -82,6 +90,10 @@ impl Layout for Process {
 }
 
 impl Layout for StaticPod {
+    fn definition(&self, spec: &CreateSpec) -> Option<Result<String, SiteError>> {
+        Some(super::render_manifest(spec))
+    }
+
     fn store_dir(&self) -> Result<String, SiteError> {
         check_path("store_dir", &self.store_dir)
     }
@@ -111,6 +123,10 @@ impl Layout for StatefulSet {
 }
 
 impl Layout for Container {
+    fn definition(&self, spec: &CreateSpec) -> Option<Result<String, SiteError>> {
+        Some(super::render_container_unit(spec, self))
+    }
+
     fn store_dir(&self) -> Result<String, SiteError> {
         check_path("store_dir", &self.store_dir)
     }

@@ -10,7 +10,7 @@ pub(crate) mod moves;
 mod trial;
 mod unit;
 
-pub(crate) use container::render_container_unit;
+pub(crate) use container::{mounts as container_mounts, render_container_unit};
 pub(crate) use create_spec::{CopiedFile, CopiedService, CreateSpec, UnitTemplate, member_args};
 #[cfg(test)]
 pub(crate) use layout::Layout;

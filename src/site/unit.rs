@@ -28,8 +28,11 @@ impl Default for Templates {
 impl Templates {
     /// Returns the user's unit template, if there is one.
     pub fn own_unit(&self) -> Option<UnitTemplate> {
-        let is_own = self.unit != UNIT_TEMPLATE;
-        is_own.then(|| UnitTemplate { name: self.name.clone(), text: self.unit.clone() })
+        self.own_text().map(|text| UnitTemplate { name: self.name.clone(), text: text.to_owned() })
+    }
+
+    pub(crate) fn own_text(&self) -> Option<&str> {
+        (self.unit != UNIT_TEMPLATE).then_some(&self.unit)
     }
 
     /// Renders a new member's unit file, using the template in `spec` if it has one.

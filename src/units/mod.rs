@@ -49,7 +49,7 @@ pub(crate) use permission::{Access, KeyRange, Permission};
 pub(crate) use problem::Problem;
 pub use rule::RuleKind;
 pub(crate) use rule::{Grade, Rule, RuleId, rules};
-pub use secrets::{HIDDEN, is_secret, without_secrets};
+pub use secrets::{HIDDEN, is_secret, without_credentials, without_secrets};
 pub use shell::{shell_word, shell_words};
 pub use sizes::{Age, Bytes, Span, SpanError};
 pub(crate) use stored::{is_default, stored_as_text};

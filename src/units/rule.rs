@@ -25,6 +25,9 @@ pub struct Rule {
     /// Why its warning does no harm if it is not read. Absent if it never warns.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub harmless: Option<&'static str>,
+    /// What `apply` does about a finding. Absent if `drift` does not have the rule.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub apply: Option<&'static str>,
     /// Set for a decision that `accept` in a spec can make.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[cfg_attr(test, schemars(default))]
@@ -169,6 +172,7 @@ macro_rules! rules {
                 fix: $crate::units::const_fix!($fix),
                 grade: None,
                 harmless: None,
+                apply: None,
                 standing: false,
             },)+
         ];

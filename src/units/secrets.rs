@@ -32,6 +32,21 @@ pub fn without_secrets(text: &str) -> Cow<'_, str> {
     }
 }
 
+/// Also redacts tokens and API keys, in a file that people have written for any purpose, such as a unit.
+pub fn without_credentials(text: &str) -> String {
+    static CREDENTIAL: LazyLock<Regex> = LazyLock::new(|| {
+        let name = "(?i:[a-z0-9_-]*(?:token|passw|secret|credential[a-z]*|api[_-]?key|_key|_pass|authorization))";
+        let value = r#"(?:"[^"]*"|'[^']*'|[^\s"']+)"#;
+        let assigned = format!(r"(?<assigned>{name}(?:=|: +(?:Bearer +|Basic +)?)){value}");
+        let as_next_word = format!(r"(?<option>-{name} +){value}");
+        let in_manifest = format!(r"(?<variable>name: {name}\s+value: ).*");
+        // The pattern is constant, and the tests compile it.
+        Regex::new(&format!("{in_manifest}|{assigned}|{as_next_word}")).expect("a valid pattern")
+    });
+    let replacement = format!("${{variable}}${{assigned}}${{option}}{HIDDEN}");
+    CREDENTIAL.replace_all(&without_secrets(text), replacement).into_owned()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -48,5 +63,22 @@ mod tests {
         ] {
             assert_eq!(without_secrets(&line.replace('%', secret)), line.replace('%', HIDDEN));
         }
+    }
+
+    #[test]
+    fn credentials_are_hidden_and_the_rest_stays() {
+        for line in [
+            "Environment=VAULT_TOKEN=%",
+            "Environment=\"AWS_ACCESS_KEY=%\" GOGC=50",
+            "Environment=HTTPS_PROXY=http://me:%@proxy:3128",
+            "SetCredential=%",
+            "ExecStartPre=/usr/bin/curl -H 'Authorization: Bearer %' http://registry",
+            "ExecStartPre=/usr/bin/enroll --token % --quiet",
+            "    - name: VAULT_TOKEN\n      value: %",
+        ] {
+            assert_eq!(without_credentials(&line.replace('%', "hunter2")), line.replace('%', HIDDEN));
+        }
+        let plain = "Restart=always\nExecStart=/usr/bin/etcd --key-file=/etc/etcd/server.key\n";
+        assert_eq!(without_credentials(plain), plain);
     }
 }

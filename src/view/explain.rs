@@ -50,6 +50,9 @@ pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
             page.fact("what", rule.what);
             page.fact("why", rule.why);
             page.fact("fix", &(rule.fix)().to_plain_text());
+            if let Some(apply) = rule.apply {
+                page.fact("apply", apply);
+            }
             if let Some(harmless) = rule.harmless {
                 page.fact("harmless", harmless);
             }

@@ -92,6 +92,16 @@ pub(crate) enum Output<'a> {
         count: usize,
         drift: &'a Drift,
     },
+    /// The manual changes of a cluster: `plan -refresh-only`, `apply -refresh-only`.
+    Refresh {
+        cluster: &'a ClusterName,
+        /// What becomes the drift baseline.
+        changes: &'a [Finding],
+        /// What stays a finding, because it differs from the spec or its member does not respond.
+        remaining: &'a [Finding],
+        /// Whether this command has accepted `changes`.
+        accepted: bool,
+    },
     /// The closing table of a command on many clusters: `status`, `drift`, `plan`, `apply`, `backup`. `apply` prints the
     /// table of its plan first.
     Fleet {

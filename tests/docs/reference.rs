@@ -188,7 +188,12 @@ fn rules() -> String {
         (RuleKind::Command, "Command rules", "Errors that end a command."),
     ] {
         let more_columns: &[(&str, &str)] = match kind {
-            RuleKind::Check => &[("grade", "grade"), ("harmless", "why its warning is harmless")],
+            RuleKind::Check => &[
+                ("grade", "grade"),
+                ("harmless", "why its warning is harmless"),
+                ("apply", "what `apply` does about drift"),
+            ],
+            RuleKind::Drift => &[("apply", "what `apply` does")],
             RuleKind::Decision => &[("standing", "a spec can accept it")],
             _ => &[],
         };

@@ -17,7 +17,7 @@ use crate::cli::fleet::driver::Driver;
 use crate::cli::fleet::plan::FleetJob;
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::session::runtime;
-use crate::cli::{again, fleet, session};
+use crate::cli::{again, fleet, refresh, session};
 use crate::plan::commands::fleet::FleetPlan;
 use crate::plan::commands::relocate::{Checkout, relocate, relocate_options};
 use crate::plan::model::{Plan, accept_options};
@@ -55,6 +55,9 @@ pub(in crate::cli) struct ApplyArgs {
     /// Create a new, empty cluster, although the store has backups of one with its name.
     #[arg(long, conflicts_with = "no_create")]
     new_cluster: bool,
+    /// Change no member, and accept the manual changes as the drift baseline.
+    #[arg(long, conflicts_with_all = ["plan_file", "until", "replace", "no_create", "new_cluster", "parallelism"])]
+    refresh_only: bool,
     /// Show the plan in full, and report every operation of the run.
     #[arg(long)]
     verbose: bool,
@@ -73,6 +76,7 @@ impl Command for ApplyArgs {
         example("quorate apply -check-spec pr.plan", "After a merge: apply the plan of the pull request."),
         example("quorate apply -auto-approve -json", "In a pipeline: skip approval, and print one event per line."),
         example("quorate apply -until=3.4", "Stop at 3.4."),
+        example("quorate apply -refresh-only", "Review what was changed by hand, and accept it."),
         example("quorate apply -select=env=prod", "Apply the clusters with this label, wave by wave."),
     ];
     const DOES_WORK: bool = true;
@@ -114,6 +118,11 @@ impl ApplyArgs {
 }
 
 fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.refresh_only {
+        let options = [vec!["-refresh-only".to_owned()], args.fleet.words()].concat();
+        let request = ApprovalRequest { planned_by: None, ..request(args, options) };
+        return refresh::run(context, &args.fleet, Some(&request)).map(|_| Exit::Success);
+    }
     if args.fleet.is_fleet(context)? {
         return run_fleet(args, context);
     }

@@ -17,7 +17,7 @@ use crate::cli::fleet::plan::NO_SHARDS;
 use crate::cli::fleet::{self, report};
 use crate::cli::screen::Format;
 use crate::cli::session::runtime;
-use crate::cli::{again, session};
+use crate::cli::{again, refresh, session};
 use crate::plan::model::accept_options;
 use crate::session::upgrade_path::stop_at;
 use crate::session::{ClusterHistory, CommandRule, Events, Existence, Observer, Planned, Planner, run_under_way};
@@ -32,7 +32,7 @@ pub(in crate::cli) struct PlanArgs {
     /// Save the plan to a file, for use with `quorate apply FILE`.
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// Return a detailed exit code: 0 if the cluster matches the spec, 2 if it differs.
+    /// Return a detailed exit code: 0 if the cluster matches the spec, 2 if it differs from the spec or the drift baseline.
     #[arg(long)]
     detailed_exitcode: bool,
     /// Stop at this minor version, such as 3.4, instead of the declared version.
@@ -47,6 +47,9 @@ pub(in crate::cli) struct PlanArgs {
     /// Plan a rollback, as `rollback` would perform it.
     #[arg(long)]
     rollback: bool,
+    /// Only show the manual changes that `apply -refresh-only` would accept.
+    #[arg(long, conflicts_with_all = ["out", "until", "replace", "new_cluster", "rollback", "parallelism"])]
+    refresh_only: bool,
     #[command(flatten)]
     method: RollbackOptions,
     /// Also show gates, timeouts, digests, sources and passed checks.
@@ -66,11 +69,16 @@ impl SpecCommand for PlanArgs {
         example("quorate plan -out=prod.plan", "Save the plan to apply it later."),
         example("quorate plan -var etcd_version=3.5.33 -until=3.4", "Override the version, and stop at 3.4."),
         example("quorate plan -detailed-exitcode -json", "In CI: exit with 2 if there are changes."),
+        example("quorate plan -refresh-only", "Show what was changed by hand."),
         example("quorate plan -rollback", "Preview a rollback."),
         example("quorate plan -all -out=fleet.plan", "Plan every cluster of the spec, and save the plan."),
     ];
 
     fn run(&self, context: &Context) -> Result<Exit, Failure> {
+        if self.refresh_only {
+            let has_changes = refresh::run(context, &self.fleet, None)?;
+            return Ok(if self.detailed_exitcode && has_changes { Exit::Changes } else { Exit::Success });
+        }
         if self.fleet.is_fleet(context)? {
             return run_fleet(self, context);
         }

@@ -1,29 +1,41 @@
-//! The drift baseline: what each member was started with when that was last accepted, which happens at the end of a
-//! run, on an `apply` with no changes, or on the very first check. A spec declares few options and nothing about an
-//! adopted unit, so other manual changes are detected by comparing with this baseline.
+//! The drift baseline: what each member was started with when that was last accepted. A spec declares few options and nothing
+//! about an adopted unit, so other manual changes are found by comparing with it.
+//!
+//! A member's first observation becomes its entry. After that, a run adds only what it has written, and only
+//! `apply -refresh-only` accepts anything else.
+
+mod member;
+mod outline;
+mod written;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+pub(super) use member::MemberBaseline;
+pub(super) use outline::Outline;
 use serde::{Deserialize, Serialize};
+use written::Written;
 
-use crate::drift::{Check, Input};
-use crate::erased::{CollectMap as _, Order as _};
+use crate::drift::Check;
+use crate::erased::CollectMap as _;
 use crate::facts::identity::{BranchBasis, Identification, IdentityRecord};
-use crate::facts::inventory::{Addresses, BOOTSTRAP_OPTIONS, Inventory, MemberFacts, OptionSource};
+use crate::facts::inventory::{Addresses, Inventory, MemberFacts};
 use crate::facts::profile::Profile;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::url_list;
 use crate::health::causes::{FailedCommand, healthy_profile};
 use crate::health::identity::forks::is_at_declared_addresses;
-use crate::health::{Judged, NotMade, one};
 use crate::knowledge::Knowledge;
+use crate::plan::model::Plan;
 use crate::spec::model::{Cluster, Connection, DriftPolicy, Member};
-use crate::units::{ClusterId, ClusterName, ConstFix, MemberName, Problem, Sha256, Timestamp, Version, const_fix};
+use crate::units::{ClusterId, ClusterName, MemberName, Sha256, Timestamp};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Baseline {
     members: BTreeMap<MemberName, MemberBaseline>,
-    /// The latest run at the time the baseline was accepted. The baseline includes that run's changes.
+    /// What runs have set out to write, until an observation after a successful one has moved it into `members`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    written: BTreeMap<MemberName, Written>,
+    /// The latest run after which `apply` has found nothing left to do, or that has succeeded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     after_run: Option<String>,
     /// Each declared address that a member's peer URL has had. None is dropped, because a rollback may bring one back.
@@ -62,48 +74,6 @@ pub struct Baseline {
     pub(crate) was_damaged: bool,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct MemberBaseline {
-    /// When this was first observed, in RFC 3339 format (UTC).
-    pub(super) seen_at: Timestamp,
-    /// The digest of the unit file and its drop-ins.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) unit_sha256: Option<Sha256>,
-    /// The options that etcd knows, with their values.
-    options: BTreeMap<String, String>,
-    /// The environment of the process could not be read, so `options` lacks what is set there.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    environment_unread: bool,
-    /// The version and digest of the running binary.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    binary: Option<(Version, Sha256)>,
-    /// The member's peer URLs in the cluster's member list.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    peer_urls: Vec<String>,
-}
-
-impl MemberBaseline {
-    /// Returns `None` unless the member responds, because half of the facts would be unknown.
-    fn observe(member: &SurveyedMember<'_>, seen_at: Timestamp, knowledge: &Knowledge) -> Option<Self> {
-        let facts = member.facts();
-        let etcd = member.etcd()?;
-        let service = member.host().and_then(|host| host.service());
-        Some(Self {
-            seen_at,
-            unit_sha256: service.and_then(|service| service.definition_sha256()),
-            options: facts.map(|facts| options_of(facts, knowledge)).unwrap_or_default(),
-            environment_unread: facts.is_none_or(|facts| facts.environment_unread && facts.config_file.is_none()),
-            binary: member.running_sha256().map(|sha256| (etcd.server_version.clone(), sha256)),
-            peer_urls: peer_urls(member),
-        })
-    }
-
-    fn is_same(&self, other: &Self) -> bool {
-        let without_timestamp = |one: &Self| Self { seen_at: Timestamp::EPOCH, ..one.clone() };
-        without_timestamp(self) == without_timestamp(other)
-    }
-}
-
 /// Returns a digest of how each member is reached, which is the same in every checkout of the spec.
 fn places(cluster: &Cluster) -> BTreeSet<Sha256> {
     let place = |member: &Member| {
@@ -117,25 +87,6 @@ fn places(cluster: &Cluster) -> BTreeSet<Sha256> {
         Sha256::of(&serde_json::to_vec(&(ssh, &member.address, &member.client_url)).unwrap_or_default())
     };
     cluster.members.iter().map(place).collect()
-}
-
-fn options_of(facts: &MemberFacts, knowledge: &Knowledge) -> BTreeMap<String, String> {
-    let is_known = |name: &str| knowledge.flag(name).is_some() && !facts.is_guessed(name);
-    // A membership change updates the bootstrap options without a restart, so only their configured values count.
-    let next = facts.next_start.as_ref().filter(|next| !next.options.is_empty());
-    let configured = next.map_or(&facts.options, |next| &next.options);
-    let is_bootstrap = |name: &str| BOOTSTRAP_OPTIONS.contains(&name);
-    let running = facts.options.iter().filter(|option| !is_bootstrap(&option.name));
-    let options = running.chain(configured.iter().filter(|option| is_bootstrap(&option.name)));
-    let options = options.filter(|option| option.effective && is_known(&option.name));
-    options.map(|option| (option.name.clone(), option.value.clone())).collect_map()
-}
-
-fn peer_urls(member: &SurveyedMember<'_>) -> Vec<String> {
-    let listed = member.etcd().and_then(|etcd| etcd.members.iter().find(|listed| listed.id == etcd.member_id));
-    let mut urls = listed.map(|listed| listed.peer_urls.clone()).unwrap_or_default();
-    urls.order();
-    urls
 }
 
 impl Baseline {
@@ -192,21 +143,60 @@ impl Baseline {
         self
     }
 
-    /// Returns a baseline of the current observation. Members that cannot be observed keep their old entries.
+    /// Accepts the members as they are. Those that do not respond keep their entries, because half of the facts are unknown.
     pub fn renewed(&self, inventory: &Inventory, knowledge: &Knowledge) -> Self {
-        let survey = Survey::from_inventory(inventory);
-        let observed = survey.members.iter().filter_map(|member| {
-            let now = MemberBaseline::observe(member, inventory.taken_at, knowledge)?;
-            // Keep the time at which this state was first observed.
-            let before = self.members.get(&member.view.name).filter(|before| before.is_same(&now));
-            Some((member.view.name.clone(), before.cloned().unwrap_or(now)))
-        });
-        let mut members = self.members.clone();
-        members.extend(observed);
-        Self { members, ..self.clone() }
+        let mut next = self.clone();
+        for member in Survey::from_inventory(inventory).members.iter().filter(|member| member.etcd().is_some()) {
+            next.replace(
+                &member.view.name,
+                MemberBaseline::observe(member, member.facts(), inventory.taken_at, knowledge),
+            );
+        }
+        next
     }
 
-    /// Records that the baseline was accepted after `run`.
+    /// Records what the plan will write, in addition to what unfinished runs may have written.
+    pub(crate) fn expecting(mut self, plan: &Plan, inventory: &Inventory, knowledge: &Knowledge) -> Self {
+        for member in &Survey::from_inventory(inventory).members {
+            self.written.entry(member.view.name.clone()).or_default().add(plan, member, knowledge);
+        }
+        self.written.retain(|_, written| *written != Written::default());
+        self
+    }
+
+    /// Moves what runs have written into the entries of the members that respond. Manual changes stay out.
+    pub(crate) fn advanced(&self, cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge) -> Self {
+        let mut next = self.with_new_members(inventory, knowledge);
+        for member in Survey::from_inventory(inventory).members.iter().filter(|member| member.etcd().is_some()) {
+            let now = MemberBaseline::observe(member, member.facts(), inventory.taken_at, knowledge);
+            if let Some(entry) = next.entry(cluster, member, &now) {
+                next.replace(&member.view.name, entry);
+            }
+        }
+        next
+    }
+
+    /// Keeps the time at which an unchanged entry was first observed.
+    fn replace(&mut self, name: &MemberName, entry: MemberBaseline) {
+        self.written.remove(name);
+        if self.members.get(name).is_none_or(|before| !before.is_same(&entry)) {
+            self.members.insert(name.clone(), entry);
+        }
+    }
+
+    /// Returns what the member is compared with, if it is observed as `now`.
+    pub(super) fn entry(
+        &self,
+        cluster: &Cluster,
+        member: &SurveyedMember<'_>,
+        now: &MemberBaseline,
+    ) -> Option<MemberBaseline> {
+        let name = &member.view.name;
+        let image = member.facts().and_then(|facts| facts.container.as_ref()).map(|container| container.image.as_str());
+        Some(self.members.get(name)?.advanced(now, self.written.get(name), cluster, image))
+    }
+
+    /// Records that nothing is left of `run` to finish.
     #[must_use]
     pub fn after(self, run: Option<String>) -> Self {
         Self { after_run: run.or(self.after_run), ..self }
@@ -263,22 +253,30 @@ impl Baseline {
         self.after_run.is_some()
     }
 
-    /// Returns whether the baseline was accepted after `run`.
+    /// Returns whether nothing is left of `run` to finish.
     pub fn is_after_run(&self, run: &str) -> bool {
         self.after_run.as_deref() == Some(run)
     }
 
-    /// Adds entries for new members only. Existing entries stay, because their current state has not been accepted.
+    /// Adds entries for new members, and the text of a unit of which only the digest was recorded.
     pub fn with_new_members(&self, inventory: &Inventory, knowledge: &Knowledge) -> Self {
-        let mut next = Self::default().renewed(inventory, knowledge);
-        next.members.extend(self.members.clone());
-        Self { members: next.members, ..self.clone() }
+        let mut next = self.clone();
+        for member in Survey::from_inventory(inventory).members.iter().filter(|member| member.etcd().is_some()) {
+            let observe = || MemberBaseline::observe(member, member.facts(), inventory.taken_at, knowledge);
+            let entry = next.members.entry(member.view.name.clone()).or_insert_with(observe);
+            let sha256 = member.host().and_then(|host| host.service()?.definition_sha256());
+            if entry.outline.is_none() && sha256.is_some() && entry.unit_sha256 == sha256 {
+                entry.outline = observe().outline;
+            }
+        }
+        next
     }
 
     /// Whether the member's next start may use a unit or options that are not those of the baseline. The options of a running
     /// member are in effect already.
     pub(crate) fn has_pending_edit(
         &self,
+        cluster: &Cluster,
         member: &SurveyedMember<'_>,
         policy: &DriftPolicy,
         knowledge: &Knowledge,
@@ -287,87 +285,16 @@ impl Baseline {
         if self.was_damaged && (is_checked(Check::UnitUnchanged) || is_checked(Check::OptionsUnchanged)) {
             return true;
         }
-        let Some(before) = self.members.get(&member.view.name) else { return false };
-        let unit = member.host().and_then(|host| host.unit.as_ref()?.sha256);
-        let has_other_unit = before.unit_sha256.zip(unit).is_some_and(|(then, now)| then != now);
+        let now = MemberBaseline::observe(member, member.facts(), Timestamp::EPOCH, knowledge);
+        let Some(before) = self.entry(cluster, member, &now) else { return false };
+        let has_unit = member.host().is_some_and(|host| host.unit.is_some());
+        let has_other_unit = has_unit && before.has_other_definition(&now) == Some(true);
         let has_other_options = |facts: &MemberFacts| {
             let mut then = before.options.clone();
             then.retain(|name, _| !facts.is_guessed(name));
-            !member.has_process() && !before.environment_unread && then != options_of(facts, knowledge)
+            !member.has_process() && !before.environment_unread && then != now.options
         };
         (has_other_unit && is_checked(Check::UnitUnchanged))
             || (member.facts().is_some_and(has_other_options) && is_checked(Check::OptionsUnchanged))
     }
-
-    /// Returns the members whose entries differ in `next`.
-    pub fn changed<'a>(&'a self, next: &'a Self) -> impl Iterator<Item = &'a MemberName> {
-        let differs = |(name, before): (&'a MemberName, &MemberBaseline)| {
-            next.members.get(name).is_some_and(|now| !now.is_same(before)).then_some(name)
-        };
-        self.members.iter().filter_map(differs)
-    }
-}
-
-pub(super) const REVERT_OR_ACCEPT_HINT: ConstFix =
-    const_fix!("revert the change, or run ", quorate!("apply"), " to accept it if it is intended");
-
-pub(super) fn known<'a>(input: &'a Input<'_>, member: &SurveyedMember<'_>) -> Result<&'a MemberBaseline, NotMade> {
-    if input.memory.has_damaged_baseline() {
-        return Err(NotMade::unknown("the baseline is damaged"));
-    }
-    let as_left = input.memory.as_left.as_ref().and_then(|as_left| as_left.members.get(&member.view.name));
-    as_left.ok_or_else(|| match input.memory.last_run {
-        Ok(_) => NotMade::unknown("no baseline has been recorded yet"),
-        Err(_) => NotMade::unknown("the state, which has its baseline, cannot be read"),
-    })
-}
-
-/// Compares the running binary's digest with the baseline, to detect another build of the same version.
-pub fn binary(input: &Input<'_>, member: &SurveyedMember<'_>) -> Option<Vec<Problem>> {
-    let before = known(input, member).ok()?;
-    let (version, old) = before.binary.as_ref()?;
-    let now = member.running_sha256()?;
-    if member.etcd().is_none_or(|etcd| etcd.server_version != *version) {
-        return None;
-    }
-    let declared = || format!("etcd {version} as of {}, sha256 {}", before.seen_at.whole_second(), old.short());
-    let found = (*old != now).then(|| Problem::new(declared(), format!("the process runs sha256 {}", now.short())));
-    Some(found.into_iter().collect())
-}
-
-pub fn check_peer_urls(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
-    crate::health::member::etcd(member)?;
-    let before = known(input, member)?;
-    let now = peer_urls(member);
-    if before.peer_urls.is_empty() || now.is_empty() {
-        return Err(NotMade::unknown("its peer URLs are unknown"));
-    }
-    one((before.peer_urls != now).then(|| {
-        let declared = format!("{}, as of {}", before.peer_urls.join(", "), before.seen_at.whole_second());
-        Problem::new(declared, now.join(", "))
-    }))
-}
-
-/// Compares a member's options with the baseline. Options that the spec declares are compared with the spec instead.
-pub fn options(input: &Input<'_>, member: &SurveyedMember<'_>, facts: &MemberFacts) -> Judged {
-    let before = known(input, member)?;
-    let now = options_of(facts, input.knowledge);
-    let names: BTreeSet<&String> = before.options.keys().chain(now.keys()).collect();
-    let was_unread = |name: &str| {
-        before.environment_unread
-            && !before.options.contains_key(name)
-            && facts.option(name).is_some_and(|option| option.source == OptionSource::Environment)
-    };
-    let is_comparable = |name: &str| !facts.is_guessed(name) && !was_unread(name);
-    let undeclared =
-        names.into_iter().filter(|name| !input.cluster.settings.contains_key(*name) && is_comparable(name));
-    let describe = |name: &str, value: Option<&String>| match value {
-        Some(value) => format!("{name} = \"{value}\""),
-        None => format!("{name} is not set"),
-    };
-    let differing = undeclared.filter(|name| before.options.get(*name) != now.get(*name)).map(|name| {
-        let declared = format!("{}, as of {}", describe(name, before.options.get(name)), before.seen_at.whole_second());
-        Problem::new(declared, describe(name, now.get(name))).about(name).fix(REVERT_OR_ACCEPT_HINT())
-    });
-    Ok(differing.collect())
 }

@@ -1,22 +1,22 @@
 //! Drift checks of a member's systemd unit.
 
-use crate::drift::host::require_usable_baseline;
-use crate::drift::{Check, Input, baseline};
+use crate::drift::Check;
+use crate::drift::manual::ManualChanges;
 use crate::facts::inventory::UnitFacts;
 use crate::facts::survey::{MemberState, SurveyedMember};
 use crate::health::member::{host, no_response};
 use crate::health::missing_parts;
 use crate::health::{Judged, NotMade, one};
 use crate::spec::model::Systemd;
-use crate::units::{Problem, fix};
+use crate::units::Problem;
 
-pub(super) fn checks(systemd: &Systemd, input: &Input<'_>, member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {
+pub(super) fn checks(systemd: &Systemd, member: &SurveyedMember<'_>, manual: &ManualChanges) -> Vec<(Check, Judged)> {
     vec![
         (Check::UnitLoaded, unit_loaded(member)),
         (Check::UnitReloaded, unit_reloaded(member)),
         (Check::UnitEnabled, unit_enabled(member)),
         (Check::MemberInUnit, in_unit(systemd, member)),
-        (Check::UnitUnchanged, require_usable_baseline(input).and_then(|()| unit_unchanged(input, member))),
+        (Check::UnitUnchanged, unit(member).and_then(|_| manual.definition.clone())),
     ]
 }
 
@@ -76,18 +76,4 @@ fn in_unit(systemd: &Systemd, member: &SurveyedMember<'_>) -> Judged {
         None => "it responds, but the unit has no running process".to_owned(),
     };
     one(Some(Problem::new(format!("the member is run by {}", systemd.unit), found)))
-}
-
-fn unit_unchanged(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
-    let unit = unit(member)?;
-    let before = baseline::known(input, member)?;
-    let (Some(then), Some(now)) = (before.unit_sha256, unit.sha256) else {
-        return Err(NotMade::unknown("its unit file cannot be read"));
-    };
-    one((then != now).then(|| {
-        let declared = format!("{} as of {} (sha256 {})", unit.name, before.seen_at.whole_second(), then.short());
-        let found = format!("the unit or one of its drop-ins has changed (sha256 {})", now.short());
-        Problem::new(declared, found)
-            .fix(fix!(format!("check `systemctl cat {}` on its host; ", unit.name), baseline::REVERT_OR_ACCEPT_HINT()))
-    }))
 }

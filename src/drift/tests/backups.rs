@@ -18,6 +18,7 @@ fn without_kubernetes_keys(change: impl FnOnce(&mut BackupPolicy)) -> (usize, us
         inventory: &situation.inventory,
         knowledge: &KNOWLEDGE,
         releases: &[],
+        unit_template: None,
         memory: &memory,
         now: now(),
     };

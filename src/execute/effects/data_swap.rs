@@ -295,6 +295,8 @@ pub async fn mark(performer: &Performer<'_>, step: &Step, replacement: &Replacem
     let replacement = Replacement {
         id: Some(replacement_id(performer, replacement.id.as_deref()).to_owned()),
         has_holdings: replacement.has_holdings || performer.has_carried,
+        restores_leases: performer.plan.request.choices.restores_leases,
+        restores_users: performer.plan.request.choices.restores_users,
         ..replacement.clone()
     };
     let marker =

@@ -87,7 +87,7 @@ struct BinarySwap<'p> {
 impl<'p> BinarySwap<'p> {
     fn from_step(step: &'p Step) -> Option<Self> {
         match &step.action {
-            Action::Member(action) if action.from != action.to => Some(Self {
+            Action::Member(action) if action.from != action.to || action.binary.old_sha256.is_some() => Some(Self {
                 member: &action.member,
                 from: &action.from,
                 to: &action.to,

@@ -226,6 +226,7 @@ impl<'a> Performer<'a> {
                 compare::across_elections(self.world, compare).await
             }
             ClusterOp::RepairBinary(action) => repair::repair_binary(self, action, observer).await,
+            ClusterOp::RepairHost(action) => repair::repair_host(self, action).await,
             ClusterOp::FirstWrite(write) => keys::first_write(self, write).await,
             ClusterOp::DeleteV2Keys { through, hidden, .. } => keys::delete_v2(self, through, hidden).await,
             ClusterOp::Auth(action) => auth::change(self, action).await,

@@ -57,20 +57,21 @@ pub(super) async fn brought_forward(
         }
     } else {
         let takes_leases = carry.leases && carry.leases_are_in_files;
-        let takes_users = carry.users && (carry.uses_authentication || old.has_authentication());
-        let in_files = if takes_leases || takes_users { in_members_files(world).await } else { Vec::new() };
+        let needs_users = carry.users && (carry.uses_authentication || old.has_authentication());
+        let takes_users = needs_users || (carry.users && (carry.leases_are_in_files || old.has_users()));
+        let in_files =
+            if takes_leases || takes_users { in_members_files(world, turn, carry).await } else { Vec::new() };
         match in_files.iter().max_by_key(|holdings| holdings.revision) {
             Some(newest) if takes_leases => new.take_leases(newest, age),
             _ if carry.leases => new.drop_leases_shorter_than(age),
             _ => {}
         }
-        if takes_users {
-            let newest = in_files.iter().max_by_key(|holdings| holdings.auth_revision());
-            let why = "no member's database can be read".to_owned();
-            let newest = newest.ok_or(ExecuteError::HoldingsUnread { why })?;
-            if !newest.has_older_accounts_than(&old) {
-                new.take_accounts(newest);
+        match in_files.iter().max_by_key(|holdings| holdings.auth_revision()) {
+            Some(newest) if takes_users && !newest.has_older_accounts_than(&old) => new.take_accounts(newest),
+            None if needs_users => {
+                return Err(ExecuteError::HoldingsUnread { why: "no member's database can be read".to_owned() });
             }
+            _ => {}
         }
     }
     Ok((new != old).then_some((old, new)))
@@ -115,10 +116,23 @@ async fn from_snapshot(world: &World, turn: &Turn<'_>, client: &Client) -> Resul
 }
 
 /// Without a quorum nothing is written, so the members' files can be copied even while they run.
-async fn in_members_files(world: &World) -> Vec<Holdings> {
-    let each = world.members.iter().map(async |(name, member)| {
-        let (copy, _) = copy_database(world, name, &member.site.data_dir).await.ok()?;
-        holdings_in(copy.path()).await.ok()
+async fn in_members_files(world: &World, turn: &Turn<'_>, carry: &Carry) -> Vec<Holdings> {
+    let own_undo = turn.plan.request.undoes_restore().then(|| format!("{}.1", turn.run));
+    let each = world.members.values().map(async |member| {
+        let data = &member.site.data_dir;
+        let mut files = vec![format!("{data}/member/snap/db")];
+        for id in carry.undone_by.iter().chain(&own_undo) {
+            // A mount point stays, and its `member` moves.
+            files.push(format!("{data}.quorate-replaced-{id}/member/snap/db"));
+            files.push(format!("{data}/member.quorate-replaced-{id}/snap/db"));
+        }
+        let mut found = Vec::new();
+        for file in files {
+            if let Ok(Some(copy)) = data_check::copy_database_file(&member.host, &file, &world.scratch_dir).await {
+                found.extend(holdings_in(copy.path()).await);
+            }
+        }
+        found
     });
     join_all(each).await.into_iter().flatten().collect()
 }

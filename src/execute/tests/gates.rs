@@ -396,6 +396,8 @@ fn readding_m1() -> Replacement {
         source: String::new(),
         bump_revision: None,
         has_holdings: false,
+        restores_leases: false,
+        restores_users: false,
         first: Vec::new(),
         then: Vec::new(),
         member_list: listed().to_vec(),

@@ -42,6 +42,18 @@ pub(crate) struct Declaration {
     pub before: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changed_by: Option<RunNote>,
+    /// For a setting, whether a run has written it. The members may have had it before the spec did.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub is_written: Option<bool>,
+}
+
+impl Declaration {
+    /// Returns the option, if a run has set it. That stays on record after the spec has dropped it.
+    pub fn written_option(&self) -> Option<&str> {
+        let Topic::Setting(name) = &self.topic else { return None };
+        let has_changed = self.value.is_some() && self.changed_by.is_some();
+        self.is_written.unwrap_or(has_changed).then_some(name)
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -1,8 +1,11 @@
 //! What a host shows of a running member's links, and of whatever holds it up.
 
+use std::collections::BTreeMap;
+
 use super::CertificateFacts;
 use crate::facts::missing_parts::MissingPart;
 use crate::facts::profile::Profile;
+use crate::facts::reverts::Reverts;
 use crate::knowledge::{OsError, Stall};
 use crate::pki::Certificate;
 use crate::pki::PrivateKey;
@@ -73,6 +76,19 @@ pub(crate) struct Vitals {
     pub surroundings: crate::facts::surroundings::Surroundings,
     /// The CA, certificate and key of an etcd that is not the member, by their names in the `client` block.
     pub tls_files_of_process: Vec<(&'static str, String)>,
+    /// The text of its unit and drop-ins, or of its manifest, by path. Lines that may hold a secret are hidden.
+    pub definition: BTreeMap<String, String>,
+    /// The private keys that its options name.
+    pub key_files: Vec<KeyFile>,
+    pub reverts: Reverts,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct KeyFile {
+    pub path: String,
+    pub owner: String,
+    /// Octal, such as `600`.
+    pub mode: String,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -27,6 +27,7 @@ macro_rules! catalogue {
                 fix: const_fix!($fix),
                 grade: catalogue!(@option $(Grade::$kind)?),
                 harmless: catalogue!(@option $($harmless)?),
+                apply: catalogue!(@option $(catalogue!(@if $severity, Check::$check.remedy().text()))?),
                 standing: StandingDecision::has_name($name),
             },
             drift: catalogue!(@option $(catalogue!(@if $severity, Check::$check))?),

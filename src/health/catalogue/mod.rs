@@ -2,9 +2,11 @@
 
 mod define;
 mod drift;
+mod remedy;
 mod table;
 
 pub use drift::{Nature, Severity};
+pub(crate) use remedy::Remedy;
 use serde::Serialize;
 use table::DEFINITIONS;
 pub(crate) use table::{Check, DoctorCheck, PlanRule};

@@ -133,7 +133,7 @@ catalogue! {
         "The drift baseline in the state has not been damaged since it was last accepted.",
         "Without it, a manual change of a unit, an option or a peer URL cannot be found. So `maintain` starts no member.",
         ["Copy the state's as-left-CLUSTER.json back if you have it elsewhere. Otherwise review the members' units and \
-          options, and run ", quorate!("apply"), ", which accepts them as they are if it has nothing to do."];
+          options, and run ", quorate!("apply", "-refresh-only"), ", which accepts them as they are."];
     NothingOwed: "nothing-owed", plan Refusal, drift Critical Undeclared,
         harmless "The plan stops no other member, or is a repair. Any other runs the hooks first.",
         "No run has left a member's turn or its `after_start` hooks unfinished, and no job of `maintain` has failed.",
@@ -252,11 +252,10 @@ catalogue! {
         "A process that belongs to no cluster, or to another cluster, must not be upgraded with this one.",
         ["Set state = \"absent\" in its block. To bring it back, run ", quorate!("apply", "-replace=NAME"), "."];
     PeerUrlsUnchanged: "peer-urls-unchanged", drift Warning Undeclared,
-        "Each member has the same peer URLs in the member list as at the end of the last `apply`, or at the first \
-         check.",
+        "Each member has the peer URLs of the drift baseline in the member list.",
         "At another URL, its peers may reach nothing or the wrong server. That only shows when they next connect.",
         ["Run ", quorate!("apply"),
-         ". It accepts a URL that is also in the member's options, and otherwise reverts the change."];
+         ", which reverts a URL that is not in the member's options. Accept any other with ", quorate!("apply", "-refresh-only"), "."];
     PeerUrlListed: "peer-url-listed", plan Refusal, drift Warning Undeclared,
         "The member list has the peer URLs of each member's options, and other hosts can reach them.",
         "A member at a wrong URL stays healthy over its own connections, but gets no snapshot, and two of them cannot reach each other.",
@@ -298,7 +297,8 @@ catalogue! {
         "A member's running binary, and the file that it is started from, have the digest of the declared release's \
          `etcd`.",
         "A binary that reports the right version but differs from the release was rebuilt or modified.",
-        "Find out where the binary came from. Replace it with the release's binary and restart the member.";
+        ["Find out where the binary came from. If quorate has created the member, ", quorate!("apply"),
+         " installs the release again. Otherwise do that by hand, and restart the member."];
     UnitLoaded: "unit-loaded", plan Refusal, drift Critical Unhealthy,
         "A member's unit must exist, be readable, and be able to start.",
         "A masked unit can be stopped but not started again.",
@@ -311,7 +311,8 @@ catalogue! {
         harmless "The run does not depend on it, and `reboot` refuses it.",
         "A member's unit should start when its host boots.",
         "Otherwise the member would stay down if its host rebooted during a run.",
-        "Enable the unit with systemctl enable.";
+        ["Enable the unit with systemctl enable. ", quorate!("apply"),
+         " does that if quorate has created the cluster, or with settings = \"rewrite\"."];
     MemberInUnit: "member-in-unit", plan Refusal, drift Warning Undeclared,
         "A member must be run by the declared unit.",
         "quorate stops the member by stopping the unit.",
@@ -321,11 +322,16 @@ catalogue! {
         "quorate stops the member by stopping the process of that directory.",
         "Stop the other process, and start the member with quorate.";
     UnitUnchanged: "unit-unchanged", drift Warning Undeclared,
-        "A member's unit and its drop-ins are the same as at the end of the last `apply`, or at the first check.",
+        "Apart from etcd's options, a member's unit and its drop-ins are as quorate writes them, or as in the drift baseline.",
         "The unit sets a member's limits, restart policy and user account, so a manual change may not show until it \
          is too late.",
-        ["Check `systemctl cat UNIT` on the member's host. Revert the change, or run ", quorate!("apply"),
-         " to accept it if it is intended."];
+        ["Revert the change, which ", quorate!("apply"), " does for a unit that quorate has created. Accept any other with ",
+         quorate!("apply", "-refresh-only"), "."];
+    ModesAsCreated: "modes-as-created", plan Refusal, drift Warning Undeclared,
+        harmless "The member runs as before, and `drift` reports it.",
+        "The data directory, the binary and the keys of a member that quorate has created have their original modes.",
+        "Another account could read the data or the keys, or replace the binary. Or the member could not start again.",
+        ["Run ", quorate!("apply"), ", which corrects them unless the spec has settings = \"keep\"."];
     PodReady: "pod-ready", drift Critical Unhealthy, symptom Down,
         "The pod of each member of a StatefulSet is ready.",
         "A Service sends no clients to a pod that is not ready, even if its etcd is healthy.",
@@ -339,10 +345,10 @@ catalogue! {
         "One failed node would stop all writes.",
         "Add a pod anti-affinity on kubernetes.io/hostname, and move one pod at a time, with its volume.";
     ManifestUnchanged: "manifest-unchanged", drift Warning Undeclared,
-        "A static pod's manifest is the same as at the end of the last `apply`, or at the first check.",
+        "Apart from etcd's options, a static pod's manifest is as quorate writes it, or as in the drift baseline.",
         "`kubeadm upgrade` writes the manifest again, which may bring back an older image or drop options.",
         ["Make etcd.local in the ConfigMap kubeadm-config match the spec. Then run ", quorate!("apply"),
-         " to restore the declared state, or to accept the change."];
+         " to restore the declared state, or ", quorate!("apply", "-refresh-only"), " to accept the change."];
     SettingsAsDeclared: "settings-as-declared", plan Refusal, drift Warning Undeclared,
         harmless "The member keeps the options that it runs with, and `drift` reports them.",
         "Members should run with the options that the spec declares.",
@@ -351,10 +357,10 @@ catalogue! {
         ["Set settings = \"rewrite\" in the rollout block and run ", quorate!("apply"),
          ". Or change the option by hand, or correct the spec."];
     OptionsUnchanged: "options-unchanged", drift Warning Undeclared,
-        "A member has the same startup options as at the end of the last `apply`, or at the first check. Declared \
-         options are compared with the spec instead.",
+        "An option that the spec does not declare is not set on a member that quorate has created, or if the spec has dropped \
+         it. Any other is as in the drift baseline.",
         "A manual change makes one member differ from the others, with no record of why.",
-        ["Revert the change, or run ", quorate!("apply"), " to accept it if it is intended."];
+        ["Revert the change, or run ", quorate!("apply", "-refresh-only"), " to accept it if it is intended."];
     DataDirAsDeclared: "data-dir-as-declared", plan Refusal, drift Warning Undeclared,
         harmless "The old data stays, and the member starts from the new place. A disk that does not last is the \
          decision `data-not-durable`.",
@@ -429,7 +435,8 @@ catalogue! {
         ["Run ", quorate!("apply"), "."];
     ToolsAsDeclared: "tools-as-declared", plan Refusal, drift Warning Undeclared,
         harmless "The members do not depend on the tools.",
-        "With tools = \"update\", the etcdctl and etcdutl beside a member's binary have the declared version.",
+        "The etcdctl and etcdutl beside a member's binary have the declared version, if quorate has installed them or with \
+         tools = \"update\".",
         "An older tool lacks commands, and may not read the member's snapshots.",
         ["Run ", quorate!("plan"), " to see what `apply` would change. It replaces the tools last."];
 

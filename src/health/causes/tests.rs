@@ -72,7 +72,7 @@ impl Situation {
         self.metrics(to, |_| ()).metrics(from, |it| it.active_peers.values_mut().for_each(|ids| _ = ids.remove(&id)))
     }
 
-    fn cut(self, one: &str, other: &str) -> Self {
+    pub(crate) fn cut(self, one: &str, other: &str) -> Self {
         self.disconnected(one, other).disconnected(other, one)
     }
 

@@ -8,7 +8,7 @@ use super::*;
 use crate::facts::identity::{DataDoubt, ForeignOwner, HostMarker, RunNote};
 use crate::plan::model::StageSubject;
 use crate::plan::preconditions::identity::{Intent, declared, require};
-use crate::plan::tests::builders::{Situation, empty_hosts, healthy, member_id, name, with_members};
+use crate::plan::tests::builders::{KNOWLEDGE, Situation, empty_hosts, healthy, member_id, name, with_members};
 use crate::spec::model::{External, Runtime};
 use crate::units::{ClusterId, RaftIndex, Timestamp};
 
@@ -101,6 +101,20 @@ fn with_data(situation: Situation, id: ClusterId, revision: u64) -> Situation {
         etcd.cluster_id = id;
         etcd.revision = Some(Revision(revision));
     })
+}
+
+fn identified(mut situation: Situation, sources: &Sources) -> Situation {
+    situation.inventory.identity = Some(sources.identify(&situation).into());
+    situation
+}
+
+pub(crate) fn on_hosts_of_another_cluster() -> Situation {
+    let sources = Sources { recorded: Some(staging_record()), ..Sources::fresh() };
+    identified(named(marked(prod(), &first_record()), "staging"), &sources)
+}
+
+pub(crate) fn emptied() -> Situation {
+    identified(with_data(marked(prod(), &first_record()), PROD, 1), &Sources::with_state().keys(Vec::new()))
 }
 
 /// A restore begins a new raft log.
@@ -343,7 +357,7 @@ fn a_plan_that_undoes_another_checkouts_run_says_so() {
         dir: "/srv/prod/.quorate".to_owned(),
     };
     let upgrade = healthy("3.5.37").to("3.6.14");
-    let declared = declared::after_run(&upgrade.cluster, &upgrade.inventory, &run);
+    let declared = declared::after_run(&upgrade.cluster, &upgrade.inventory, &run, &KNOWLEDGE);
     let marker = Arc::new(HostMarker { declared, ..HostMarker::of(&first_record()) });
     let warnings = |version: &str, is_own_run: bool| {
         let mut situation = healthy("3.6.14")
@@ -370,7 +384,7 @@ fn removing_a_member_undoes_its_addition_but_not_the_creation_of_the_cluster() {
         dir: "/ci".to_owned(),
     };
     let undone_after = |before: Situation| {
-        let declared = declared::after_run(&healthy("3.5.37").cluster, &before.inventory, &run);
+        let declared = declared::after_run(&healthy("3.5.37").cluster, &before.inventory, &run, &KNOWLEDGE);
         let marker = Arc::new(HostMarker { declared, ..HostMarker::of(&first_record()) });
         let mut situation = healthy("3.5.37").every_facts(|facts| facts.data_dir.marker = Some(marker.clone()));
         let mut plan = healthy("3.5.33").to("3.5.37").plan().unwrap();

@@ -29,7 +29,7 @@
 # Apart from a temporary copy for `image`, the probe changes nothing on the host, and limits what it reports:
 # - environments: ETCD_* variables, those that the unit puts on the command line and those that profile.sh lists, and a
 #   whole file only if it has no others
-# - units: only those that contain no secret
+# - units: without the lines that mention a secret
 # - certificate files: only the certificates
 # - private keys: those that `key` or `secret` requests, which the controller compares with their certificates or connects with
 

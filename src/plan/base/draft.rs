@@ -106,6 +106,7 @@ impl Draft {
             later,
             stages: Vec::new(),
             differences_left: 0,
+            ignored: Default::default(),
             precedes_refusal: false,
             is_for_copy: input.is_copy(),
             hold_after: None,

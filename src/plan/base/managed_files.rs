@@ -1,6 +1,6 @@
 //! Warns of edits that a tool for configuration management would undo at its next run.
 
-use crate::facts::settings::{FileEdit, SettingsChange, SettingsFile};
+use crate::facts::settings::{FileEdit, SettingsChange, SettingsFile, SettingsKind};
 use crate::facts::survey::Survey;
 use crate::plan::model::{Action, MembershipAction, MembershipChange, Note, Step};
 use crate::plan::rules::PlanRule;
@@ -22,7 +22,7 @@ pub(in crate::plan) fn warnings<'s>(steps: impl Iterator<Item = &'s Step>, surve
         for file in &facts.files {
             let Some(tool) = managing_tool(&file.text) else { continue };
             let edits = change.iter().flat_map(|change| &change.files).filter(|edit| edit.path == file.path);
-            let values: Vec<String> = new_image(step, file).into_iter().chain(edits.flat_map(values)).collect();
+            let values: Vec<String> = new_program(step, file).into_iter().chain(edits.flat_map(values)).collect();
             if values.is_empty() {
                 continue;
             }
@@ -63,9 +63,17 @@ fn edits_of(step: &Step) -> Option<(&MemberName, Option<&SettingsChange>)> {
     }
 }
 
-fn new_image(step: &Step, file: &SettingsFile) -> Option<String> {
+/// The tool that writes a unit usually installs its binary too, or points a link at it.
+fn new_program(step: &Step, file: &SettingsFile) -> Option<String> {
     let Action::Member(turn) = &step.action else { return None };
-    (file.kind.names_image() && turn.from != turn.to).then(|| format!("name the image of etcd {}", turn.to))
+    if turn.from == turn.to {
+        None
+    } else if file.kind.names_image() {
+        Some(format!("name the image of etcd {}", turn.to))
+    } else {
+        let starts_binary = file.kind == SettingsKind::Unit && file.text.contains(&turn.binary.path);
+        starts_binary.then(|| format!("install etcd {} as {}", turn.to, turn.binary.path))
+    }
 }
 
 fn values(edit: &FileEdit) -> Vec<String> {

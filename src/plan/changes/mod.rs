@@ -5,6 +5,7 @@ pub(crate) mod certificates;
 pub(crate) mod create;
 pub(super) mod data_move;
 pub(crate) mod going_back;
+pub(in crate::plan) mod host_repairs;
 pub(super) mod kubeadm;
 pub(crate) mod maintenance;
 pub(crate) mod membership;

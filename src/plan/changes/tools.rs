@@ -57,7 +57,7 @@ fn plan_update(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
     let stage = stage_op(input.cluster, version, members, programs.into_iter().collect());
     let steps = vec![
         Step::new(stage, "the tools are verified on all hosts before one is replaced").takes(estimate::transfer(size)),
-        Step::new(ClusterOp::ReplaceTools { tools }, "the spec sets tools = \"update\""),
+        Step::new(ClusterOp::ReplaceTools { tools }, "the tools follow the declared version"),
     ];
     let draft = Draft::at(Kind::Tools, version).steps(steps, Vec::new()).releases(input.releases);
     Ok(draft.finish(input, &survey, findings))
@@ -78,8 +78,8 @@ fn check_replaceable(
     };
     findings.rule(PlanRule::ToolsAsDeclared).member(member.view).refuse(
         Problem::observed(observed)
-            .expected("the tools must be replaced, because the spec sets tools = \"update\"")
-            .fix(format!("{cure}, or remove `tools` from the `release` block")),
+            .expected("the tools must follow the declared version")
+            .fix(format!("{cure}, or set tools = \"keep\" in the `release` block")),
     );
     None
 }

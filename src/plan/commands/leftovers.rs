@@ -62,6 +62,7 @@ impl RunEffect {
             | Kind::RestoreKeys
             | Kind::Auth
             | Kind::Tools
+            | Kind::RepairHosts
             | Kind::Install
             | Kind::InstallMissing => Self::Nothing,
             // The canceled replacement had not changed anything yet.

@@ -2,7 +2,7 @@
 
 use crate::facts::survey::Survey;
 use crate::plan::base::input::Input;
-use crate::plan::model::{Action, ClusterOp, Kind, Note, Plan};
+use crate::plan::model::{Action, ClusterOp, Kind, Note, Plan, StageSubject};
 use crate::plan::preconditions::checks::restart;
 use crate::plan::preconditions::provenance::add_warnings;
 use crate::plan::rules::PlanRule;
@@ -16,9 +16,26 @@ pub(super) fn keep_relevant(plan: &mut Plan, input: &Input<'_>) {
         Action::Cluster(ClusterOp::RepairBinary(_)) | Action::ReplaceData(_) | Action::RevertData(_) => true,
         _ => false,
     });
+    let enables_units = actions()
+        .any(|action| matches!(action, Action::Cluster(ClusterOp::RepairHost(repair)) if repair.enables.is_some()));
+    // The first stage restarts the members with their files as it has reverted them.
+    let survey = Survey::from_inventory(input.inventory);
+    let is_pass = matches!(plan.subject(), StageSubject::Settings | StageSubject::Version | StageSubject::Hosts);
+    let reverts_edit = |note: &Note| {
+        let host = note.member.as_ref().and_then(|name| survey.member(name)?.host());
+        is_pass
+            && host.is_some_and(|host| {
+                let vitals = &host.vitals;
+                vitals.reverts.edits_files()
+                    && !vitals.reverts.leaves_changes
+                    && vitals.surroundings.inherited.is_empty()
+            })
+    };
     plan.warnings.retain(|note| match note.plan_rule() {
         Some(PlanRule::UnitTakesAlong | PlanRule::StopTimeout) => stops,
         Some(PlanRule::UnitLeavesBinary | PlanRule::BinaryOfOthers | PlanRule::SharedBinary) => changes_binary,
+        Some(PlanRule::UnitEnabled) => !enables_units,
+        Some(PlanRule::UnreviewedEdit) => !reverts_edit(note),
         _ => true,
     });
 
@@ -41,7 +58,6 @@ pub(super) fn keep_relevant(plan: &mut Plan, input: &Input<'_>) {
         plan.regrade(PlanRule::UnreviewedEdit, PlanRule::NextStart);
     }
     // A planner may have checked a member as it will be after the plan's own edits, so this goes by what was observed.
-    let survey = Survey::from_inventory(input.inventory);
     for note in plan.warnings.iter_mut().filter(|note| note.is(PlanRule::UnreviewedEdit)) {
         let member = note.member.as_ref().and_then(|name| survey.member(name));
         if member.is_some_and(|member| restart::is_edit_harmless(input, member)) {

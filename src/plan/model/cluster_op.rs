@@ -86,8 +86,10 @@ pub enum ClusterOp {
     /// Cancel the downgrade (`downgrade cancel`). The cluster version advances again once all members run the newer
     /// minor version.
     CancelDowngrade(DowngradeOrder),
-    /// Replace an older binary that a package installed. A serving member is not restarted.
+    /// Replace a binary that a package or a person has installed. A serving member is not restarted.
     RepairBinary(BinaryRepair),
+    /// Enable a member's unit, or correct the modes of its files. The member is not restarted.
+    RepairHost(super::HostRepair),
     /// Writes the files that a backup records of a member, without starting it.
     InstallMember(InstallAction),
     /// Delete the files that were installed for a member of a copy.
@@ -159,6 +161,7 @@ impl ClusterOp {
             Self::CreateMember(action) => Some(&action.member),
             Self::InstallMember(action) => Some(&action.member),
             Self::RepairBinary(action) => Some(&action.member),
+            Self::RepairHost(repair) => Some(&repair.member),
             Self::UninstallMember { member } => Some(member),
             _ => None,
         }
@@ -186,6 +189,7 @@ impl ClusterOp {
             | Self::TakeRaftSnapshots(_)
             | Self::EnableDowngrade(_)
             | Self::CancelDowngrade(_)
+            | Self::RepairHost(_)
             | Self::InstallMember(_)
             | Self::UninstallMember { .. }
             | Self::CreateMember(_)
@@ -202,13 +206,13 @@ impl ClusterOp {
     }
 }
 
-/// The repair of a member's binary that a package replaced with an older one.
+/// The repair of a member's binary that a package or a person has replaced.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct BinaryRepair {
     pub member: MemberName,
     pub path: String,
-    /// The package's version.
+    /// The version of the file that is replaced.
     pub from: Version,
     pub to: Version,
     pub old_sha256: Sha256,

@@ -3,6 +3,8 @@
 //! The rule behind the table: only the data goes back. What clients hold, how the members are reached and whom they trust does
 //! not, because today's clients depend on it, and a retired CA, a plain port or a deleted user must not return.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::{Action, ClusterOp, Kind, MembershipAction, MembershipChange, Operation, Plan};
@@ -21,6 +23,9 @@ pub(crate) struct Carry {
     pub source: Option<MemberName>,
     /// An interrupted run has stopped the members, so their files have today's leases.
     pub leases_are_in_files: bool,
+    /// The IDs under which an interrupted `-undo-restore` has moved those files aside.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub undone_by: BTreeSet<String>,
     /// The spec or a member shows that today's cluster uses authentication.
     pub uses_authentication: bool,
     /// When the older data was current.
@@ -136,6 +141,17 @@ impl Plan {
             Kind::Recover if self.moves_back().is_none() => Some(WayBack::Recovery),
             Kind::Install => Some(WayBack::Rebuild),
             _ => None,
+        }
+    }
+
+    /// Whether an earlier run has replaced the data, so that this plan only starts and checks the members.
+    pub(crate) fn has_gone_back(&self) -> bool {
+        match self.way_back() {
+            Some(WayBack::Points | WayBack::Restore) => {
+                !self.steps().any(|step| step.action.data_replacement().is_some())
+            }
+            Some(WayBack::Recovery) => self.survivor().is_none(),
+            _ => false,
         }
     }
 

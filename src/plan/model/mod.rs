@@ -10,6 +10,7 @@ mod decisions;
 mod first_member;
 mod gate;
 mod going_back;
+mod host_repair;
 mod keys;
 mod kind;
 mod maintenance;
@@ -42,6 +43,7 @@ pub(crate) use decisions::accept_options;
 pub(crate) use first_member::{FirstMemberHold, PausedPass};
 pub use gate::Gate;
 pub(crate) use going_back::{Carry, ClusterPart, Fate, WayBack};
+pub(crate) use host_repair::HostRepair;
 pub(crate) use keys::{KeyCount, KeyDiff, KeyFilter, KeyRestore, KeySource};
 pub use kind::Kind;
 pub(crate) use maintenance::{ClientUrlChange, DefragAction, HookCall, Neighbor, Reboot, StopConditions};
@@ -108,9 +110,12 @@ pub struct Plan {
     /// What each stage changes: first that of `rungs`, then each of `later`. Only `apply` has stages.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) stages: Vec<StageSubject>,
-    /// The number of differences from the spec that no stage removes. The warnings describe them.
+    /// The number of differences from the spec or the drift baseline that no stage removes. The warnings describe them.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) differences_left: usize,
+    /// The checks in `ignore` of the `drift` block. No stage reverts what they would find.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) ignored: BTreeSet<String>,
     /// The plan only starts members, because the rest was refused. That is planned again afterwards, and may still be refused.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) precedes_refusal: bool,

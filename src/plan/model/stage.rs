@@ -32,6 +32,8 @@ pub(crate) enum StageSubject {
     /// Only the `client_urls` hooks run.
     Clients,
     Kubeadm,
+    /// Units are enabled, or modes are corrected.
+    Hosts,
 }
 
 impl StageSubject {
@@ -68,6 +70,7 @@ impl Plan {
             Kind::Membership => StageSubject::Members,
             Kind::Certificates => StageSubject::Certificates,
             Kind::Tools => StageSubject::Tools,
+            Kind::RepairHosts => StageSubject::Hosts,
             Kind::MoveData => StageSubject::Data,
             Kind::NotifyClients => StageSubject::Clients,
             Kind::EditKubeadmConfig => StageSubject::Kubeadm,

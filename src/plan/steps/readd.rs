@@ -71,6 +71,8 @@ pub fn note(
         source: String::new(),
         bump_revision: None,
         has_holdings: false,
+        restores_leases: false,
+        restores_users: false,
         first: Vec::new(),
         then: Vec::new(),
         member_list: vec![ListedMember { name: member.view.name.to_string(), ..old_entry.clone() }],

@@ -91,7 +91,8 @@ pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
 /// Returns whether the member already runs the target from its own binary, so that it is restarted only to change
 /// options.
 fn keeps_its_binary(member: &SurveyedMember<'_>, path: &Transition) -> bool {
-    transition::runs(member, &path.to)
+    let has_other_build = member.host().is_some_and(|host| host.vitals.reverts.running_binary);
+    transition::runs(member, &path.to) && !has_other_build
 }
 
 fn stage(from: &StepInputs<'_>, members: &[MemberName], steps: &mut Vec<Step>) {

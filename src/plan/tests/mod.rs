@@ -29,6 +29,7 @@ mod random;
 mod readd;
 pub(crate) mod recover;
 mod releases;
+mod remedies;
 mod restores;
 mod rollback;
 mod rollout;

@@ -121,7 +121,7 @@ fn make(kind: ChangeKind, release: &'static str) -> Changed {
             situation.every_facts(|facts| facts.binary.tools = Some(Ok(Tools { etcdctl: tool(), etcdutl: tool() })))
         }),
         // These leave the members as they are.
-        ChangeKind::Clients | ChangeKind::Kubeadm | ChangeKind::Start => three,
+        ChangeKind::Clients | ChangeKind::Kubeadm | ChangeKind::Start | ChangeKind::Modes | ChangeKind::Units => three,
     }
 }
 

@@ -21,10 +21,11 @@ main() {
     finish ok
 }
 
-# The new file gets the owner, mode and label of the old one. A first etcdutl gets those of etcdctl.
+# The new file gets the owner, mode and label of the old one. A missing tool gets those of etcdctl, or else of etcd.
 write_new() {
     model=$path
     [ -e "$model" ] || model=${path%/*}/etcdctl
+    [ -e "$model" ] || model=${path%/*}/etcd
     pin 5 "$model" || return
     model=$pinned
     # File capabilities belong to the old program, so the other attributes are not copied.

@@ -70,7 +70,8 @@ impl Session {
         let state = state_of_saved(plan);
         let mut cluster = plan.declared.clone();
         cluster.backup.withheld_dir = WithheldDir::in_state(state.dir());
-        Ok(Self::new(cluster, modules, state))
+        let drift = DriftPolicy { ignore: plan.ignored.clone(), ..DriftPolicy::default() };
+        Ok(Self { drift, ..Self::new(cluster, modules, state) })
     }
 
     /// Makes a session for a saved plan lock only its own cluster, so that others can run beside it.

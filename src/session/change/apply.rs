@@ -60,12 +60,9 @@ impl<'a, F: Frontend> Change<'a, F> {
         self.record_accepted(&mut planned.plan);
         frontend.report(ApplyProgress::Planned(&planned.plan));
         if planned.plan.is_empty() && planned.plan.later.is_empty() {
-            let changed = history.approve(&planned.live.observation.inventory);
-            if history.accept_baseline_after_damage() {
-                frontend.report(ApplyProgress::BaselineReplaced);
-            }
-            observer.mark_hosts(&planned.live, &|_| ()).await;
-            if !changed.is_empty() || history.baseline().is_some_and(|baseline| baseline.setup_changed_by.is_some()) {
+            history.conclude_runs(&planned.live.observation.inventory);
+            observer.mark_hosts(&planned.live, &[], &|_| ()).await;
+            if history.baseline().is_some_and(|baseline| baseline.setup_changed_by.is_some()) {
                 let live = &planned.live;
                 let renew = async |events: Events<'_>| {
                     Box::pin(Executor::new(observer).renew_setup(live, Some(&live.observation.inventory), events))
@@ -73,9 +70,6 @@ impl<'a, F: Frontend> Change<'a, F> {
                     Ok(())
                 };
                 frontend.show_planning(renew).await?;
-            }
-            if !changed.is_empty() {
-                frontend.report(ApplyProgress::BaselineAccepted(&changed));
             }
         }
         self.obtain_approval(&planned).await?;

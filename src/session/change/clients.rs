@@ -3,7 +3,6 @@
 
 use super::apply::Change;
 use super::frontend::{ApplyProgress, Completed, Frontend};
-use super::setup_records::stored_setup;
 use crate::backup::Opened;
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
@@ -16,6 +15,7 @@ use crate::plan::steps::clients;
 use crate::session::base::{Events, SessionError};
 use crate::session::observation::Observer;
 use crate::session::planning::{Planned, Planner};
+use crate::session::stored::stored_setup;
 use crate::spec::model::Toggle;
 use crate::units::{Problem, fix, quorate};
 

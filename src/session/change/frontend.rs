@@ -6,7 +6,7 @@ use super::run::Ran;
 use crate::execute::StopSignal;
 use crate::plan::model::{Note, Plan, StageSubject};
 use crate::session::base::{Events, SessionError};
-use crate::units::{MemberName, Minor, Span, Version};
+use crate::units::{Minor, Span, Version};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Approval {
@@ -54,10 +54,6 @@ pub(crate) trait Frontend {
 /// An event outside a run.
 pub(crate) enum ApplyProgress<'a> {
     Planned(&'a Plan),
-    /// There is nothing to do, and the changed startup options of these members are now the drift baseline.
-    BaselineAccepted(&'a [MemberName]),
-    /// There is nothing to do, and the members as they are have replaced a damaged drift baseline.
-    BaselineReplaced,
     /// The run changes nothing more, although its connections are still open.
     RunEnded,
     Soaking {

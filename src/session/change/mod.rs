@@ -13,4 +13,3 @@ pub(super) use apply::Change;
 pub(super) use clients::note_former_client_urls;
 pub(super) use frontend::{ApplyProgress, Frontend};
 pub(super) use run::Executor;
-pub(super) use setup_records::{StoredSetup, public_setup, stored_setup};

@@ -105,6 +105,7 @@ impl<'a> Executor<'a> {
         }
         if !plan.kind.only_reads() {
             self.history.update_ledger();
+            self.history.expect_changes(plan, &live.observation.inventory);
         }
         let run = self.state.begin_run_as(&id, plan)?;
         lock.note_run(&run.id)?;
@@ -154,8 +155,8 @@ impl<'a> Executor<'a> {
         }
     }
 
-    /// Awaits the run, and records the members' startup options as the drift baseline if it succeeds. To save time, it
-    /// observes them while etcd updates the cluster version, when the hosts no longer change. Also returns that observation.
+    /// Awaits the run, and moves what it has written into the drift baseline if it succeeds. To save time, it
+    /// observes the members while etcd updates the cluster version, when the hosts no longer change. Also returns that observation.
     async fn with_baseline_update(
         &self,
         plan: &Plan,
@@ -163,7 +164,6 @@ impl<'a> Executor<'a> {
         hosts_settled: &Notify,
         run: impl Future<Output = Result<Ending, ExecuteError>>,
     ) -> Result<(Ending, Option<Inventory>), ExecuteError> {
-        // Only a person can accept what was changed by hand.
         let leaves_members_down = plan.kind == Kind::InstallMissing;
         if plan.kind.is_only_a_client()
             || leaves_members_down
@@ -190,7 +190,7 @@ impl<'a> Executor<'a> {
                 Some(inventory) => inventory,
                 None => observation.await,
             };
-            self.history.approve(&inventory);
+            self.history.conclude_runs(&inventory);
             return Ok((ending, Some(inventory)));
         }
         Ok((ending, None))

@@ -68,7 +68,7 @@ pub(crate) async fn run_doctor(
         after: &after.inventory,
         window,
         clocks: &clocks,
-        newest_backup: super::drift::newest_backup(before).map_err(|error| error.observed),
+        newest_backup: crate::session::planning::drift_input::newest_backup(before).map_err(|error| error.observed),
         now: Timestamp::now(),
     };
     let status =

@@ -3,27 +3,20 @@
 use std::time::Duration;
 
 use super::maintain::track_dispute;
-use super::rebuild::restore_outlook;
-use crate::artifact::{Platform, in_cache};
-use crate::backup::log::LogError;
 use crate::drift::status::{self, Status};
-use crate::drift::{self, Check, Drift, LastRun, Memory, NewestBackup, RunOutcome};
+use crate::drift::{self, Check, Drift};
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::health::causes::{Cause, crash_loop};
 use crate::health::cluster::is_without_data;
-use crate::journal::{Ending, Entry, stop_signal};
 use crate::observe::{Purpose, auth};
 use crate::plan::commands::cure_trial::may_list_absent_member;
-use crate::plan::declared_releases;
-use crate::plan::model::{Plan, ReleasePin};
 use crate::session::base::{SessionError, run_under_way};
 use crate::session::observation::{NeedsFiles, Observer, Scope, lookups, run_on_hosts};
-use crate::session::planning::{observe_certificates, pin};
-use crate::session::stored::{BackupStore, ClusterHistory, changing_runs};
+use crate::session::planning::restore_outlook::restore_outlook;
+use crate::session::planning::{drift_input, observe_certificates};
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, Toggle};
-use crate::state::StoredRun;
 use crate::units::{Hinted, MemberName, Problem, Span, Timestamp, group_pairs};
 
 /// Long enough for an election, or a member's shutdown, to finish.
@@ -179,21 +172,13 @@ pub async fn check_drift(observer: &Observer<'_>) -> Result<Drift, SessionError>
 
 async fn drift_of(observer: &Observer<'_>, found: &Found) -> Result<Drift, SessionError> {
     let Found { started_at, inventory, certificates, .. } = found;
-    let releases = releases_in_cache(&observer.history, inventory).await?;
+    let releases = drift_input::releases_in_cache(&observer.history, inventory).await;
     let owed = observer.history.owed().map_err(reason).transpose();
-    let memory = load_memory(&observer.store, inventory);
+    let memory = drift_input::with_store(drift_input::memory_of_state(&observer.history), &observer.store, inventory);
     if let Err(error) = track_dispute(&observer.history, inventory) {
         tracing::debug!(%error, "cannot record how the members differ");
     }
-    let input = drift::Input {
-        cluster: observer.cluster,
-        policy: observer.drift,
-        inventory,
-        knowledge: &observer.modules.knowledge,
-        releases: &releases,
-        memory: &memory,
-        now: Timestamp::now(),
-    };
+    let input = drift_input::input(observer, inventory, &releases, &memory);
     let mut drift = drift::find(
         &input,
         &drift::Extras {
@@ -226,93 +211,6 @@ pub(super) fn nothing_observed_error(cluster: &Cluster, inventory: &Inventory) -
     }
     let why = Problem::observed(reasons.collect::<Vec<_>>().join("; ")).fixes(fixes);
     SessionError::NothingSeen { cluster: cluster.name.clone(), why }
-}
-
-async fn releases_in_cache(
-    history: &ClusterHistory<'_>,
-    inventory: &Inventory,
-) -> Result<Vec<ReleasePin>, SessionError> {
-    let cache = history.state.cache_dir();
-    let mut found = Vec::new();
-    for (version, arch) in declared_releases(history.cluster, inventory) {
-        let release = in_cache(&history.cluster.releases, &version, &Platform::linux(&arch), &cache).await;
-        found.extend(release.as_ref().map(pin));
-    }
-    Ok(found)
-}
-
-fn load_memory(store: &BackupStore<'_>, inventory: &Inventory) -> Memory {
-    let newest_backup = newest_backup(inventory);
-    // First, because only the next read reports a store that has gone away.
-    let as_left = store.history.baseline();
-    let last_run = last_changing_run(&store.history).map_err(|error| error.problem().observed);
-    // A store that has just failed is not waited for again.
-    let log = match &newest_backup {
-        Ok(_) => store.change_log().restorable().map_err(|error| error.problem()),
-        Err(error) => Err(error.clone()),
-    };
-    let log = match log {
-        Ok(log) if store.change_log().ends_unsigned(&log.catalog) => {
-            let problem = Problem::observed("the change log is not signed by a key in signed_by");
-            Err(problem.fix("restart the recorder with such a key"))
-        }
-        other => other,
-    };
-    let backup_hints = log.as_ref().err().map(|error| error.fixes.clone()).unwrap_or_default();
-    let newest_backup = newest_backup.map_err(|error| error.observed);
-    let (log_until, log_damage) = match log {
-        Err(error) => (Some(Err(error.observed)), None),
-        Ok(log) if log.catalog.is_empty() => (None, None),
-        Ok(log) => {
-            let until = log.until().ok_or_else(|| LogError::NoLog.to_string());
-            (Some(until), Some(log.damage(Timestamp::now())))
-        }
-    };
-    Memory { last_run, newest_backup, backup_hints, log_until, log_damage, as_left }
-}
-
-/// An unreadable run counts, because it could belong to this cluster and could have changed it.
-fn last_changing_run(history: &ClusterHistory<'_>) -> Result<Option<LastRun>, SessionError> {
-    let under_way = run_under_way(history.state)?;
-    let newest = changing_runs(history.state, &history.cluster.name)?.next();
-    Ok(newest.map(|(id, run)| {
-        let outcome = match run {
-            Ok(run) => match outcome(&run, under_way.as_deref() == Some(id.as_str())) {
-                RunOutcome::UnderWay => RunOutcome::UnderWay,
-                // Routine work changes nothing that a person would have to accept. The ledger has what it has left.
-                _ if run.plan.as_ref().is_ok_and(is_routine) => RunOutcome::Succeeded,
-                outcome => outcome,
-            },
-            Err(error) => RunOutcome::Unreadable { reason: SessionError::from(error).problem().observed },
-        };
-        LastRun { id, outcome }
-    }))
-}
-
-/// Returns the cluster's own newest backup. The observation must have been compared with the backups.
-pub(super) fn newest_backup(inventory: &Inventory) -> Result<Option<NewestBackup>, Problem> {
-    let Some(found) = &inventory.identity else { return Ok(None) };
-    if let Some(Err(error)) = &found.backups {
-        return Err(error.clone());
-    }
-    Ok(NewestBackup::among(&found.own_backups().collect::<Vec<_>>(), Timestamp::now()))
-}
-
-fn is_routine(plan: &Plan) -> bool {
-    plan.request.is_unattended && !plan.kind.changes_members()
-}
-
-fn outcome(run: &StoredRun, is_under_way: bool) -> RunOutcome {
-    match run.journal.lines.last().map(|line| &line.entry) {
-        Some(Entry::RunEnded { ending }) => match ending {
-            Ending::Succeeded | Ending::WindowClosed { .. } | Ending::Postponed { .. } => RunOutcome::Succeeded,
-            Ending::Held { .. } => RunOutcome::Held,
-            Ending::Interrupted { signal } => RunOutcome::Interrupted { signal: signal.clone() },
-            Ending::Failed { reason, .. } => RunOutcome::Failed { reason: reason.clone() },
-        },
-        _ if is_under_way => RunOutcome::UnderWay,
-        _ => RunOutcome::Died { after_signal: stop_signal(&run.journal.lines).map(str::to_owned) },
-    }
 }
 
 /// Groups the members whose host was not observed, so that a jump host that is down is reported once.

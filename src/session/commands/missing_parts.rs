@@ -9,9 +9,10 @@ use crate::plan::changes::missing_parts::{self, PartsRequest};
 use crate::plan::model::{Command, Plan, Request};
 use crate::plan::preconditions::origin;
 use crate::session::base::SessionError;
-use crate::session::change::{Change, Frontend, StoredSetup, stored_setup};
+use crate::session::change::{Change, Frontend};
 use crate::session::observation::{Live, Scope};
 use crate::session::planning::{Planned, Planner};
+use crate::session::stored::{StoredSetup, stored_setup};
 use crate::spec::model::Toggle;
 
 /// Installs the missing parts after approval. It changes no data, and starts no member.

@@ -19,6 +19,7 @@ pub(crate) mod prepare_stop;
 pub(super) mod reboot;
 pub(super) mod rebuild;
 pub(crate) mod recover;
+pub(crate) mod refresh;
 pub(crate) mod rehearse;
 pub(super) mod restore;
 pub(crate) mod restore_keys;

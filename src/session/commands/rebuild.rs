@@ -3,34 +3,29 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::restore::restore_source;
-use crate::backup::{Examined, Opened, Repository};
+use crate::backup::Opened;
 use crate::clock::HostClock;
 use crate::erased::CollectMap as _;
 use crate::execute::{ExecuteError, sign};
-use crate::facts::inventory::{HostAddresses, Inventory};
+use crate::facts::inventory::HostAddresses;
 use crate::facts::origin::Doubts;
 use crate::facts::setup::{ClusterSetup, FileContent, FileRole, HostFile, MemberSetup};
 use crate::facts::urls::host_of;
-use crate::health::NotMade;
 use crate::observe::addresses;
 use crate::pki::{Authorities, Authority, PkiError, SigningRequest, new_ca};
 use crate::plan::base::findings::Findings;
-use crate::plan::commands::rebuild::outlook::{self, RestoreOutlook};
 use crate::plan::commands::rebuild::{self, Installations, NewHost, RebuildInput, Reissue, Signer, attempt};
-use crate::plan::commands::restore::{Begin, RestoreInput};
-use crate::plan::model::Proof;
+use crate::plan::commands::restore::Begin;
 use crate::plan::preconditions::origin;
 use crate::plan::rules::PlanRule;
 use crate::runtime::installation::MemberInstallation;
 use crate::runtime::setup::{WantedFiles, read_files};
 use crate::session::base::SessionError;
-use crate::session::change::{StoredSetup, public_setup, stored_setup};
-use crate::session::observation::{Live, Observer, clock_of, run_on_hosts};
+use crate::session::observation::{Live, clock_of};
 use crate::session::planning::authorities;
-use crate::session::stored::{BackupStore, StoreRole};
-use crate::spec::model::{Certificates, Cluster, Member, Pem, Verify};
-use crate::units::{Hinted, MemberName, Revision, Timestamp};
+use crate::session::stored::{BackupStore, StoreRole, StoredSetup, stored_setup};
+use crate::spec::model::{Certificates, Cluster, Member, Pem};
+use crate::units::{Hinted, MemberName, Timestamp};
 
 /// The installations, and what their preparation has found.
 pub(in crate::session) struct Rebuild {
@@ -178,59 +173,6 @@ async fn new_host(
         }
     }
     Ok(new)
-}
-
-/// Plans a restore of the newest backup, from its manifest and its public record.
-pub(super) fn restore_outlook(observer: &Observer<'_>, inventory: &Inventory) -> Result<RestoreOutlook, NotMade> {
-    let newest = inventory.identity.as_deref().and_then(|found| found.own_backups().next_back());
-    let newest = newest.ok_or_else(|| NotMade::not_applicable("there is no backup"))?;
-    let repository = Repository::of(&observer.cluster.backup);
-    let backup = repository.read_one(&newest.id).map_err(|error| NotMade::unknown(error.to_string()))?;
-    let recorded = public_setup(&observer.store, &backup).map_err(|error| NotMade::unknown(error.to_string()))?;
-    let needs_token = backup.manifest.setup.as_ref().is_some_and(|setup| setup.needs_server_token);
-    if !observer.cluster.runtime.has_hosts() {
-        if !needs_token && !observer.cluster.backup.include_keys {
-            return Err(NotMade::not_applicable("another tool restores this cluster"));
-        }
-        return Ok(outlook::of_external(observer.cluster, &recorded, needs_token));
-    }
-    let lacks_test_restore =
-        backup.manifest.verify == Verify::Hash && observer.cluster.backup.verify == Verify::Restore;
-    let examined = Examined::by_manifest(&backup.manifest);
-    let is_kubernetes = backup.manifest.setup.as_ref().is_some_and(|setup| setup.kubernetes);
-    let source = restore_source(
-        observer.cluster,
-        &Opened::unread(backup),
-        &examined,
-        Proof::Manifest,
-        is_kubernetes,
-        Default::default(),
-        Revision(0),
-    );
-    let from = RestoreInput {
-        input: observer.plain_input(inventory),
-        backup: &source,
-        begin: Begin::GoOn,
-        choices: Default::default(),
-        omits_leased_keys: false,
-        is_copy: false,
-        has_leases: false,
-        packed: &|_| false,
-    };
-    let mut outlook = outlook::of(&from, &recorded, inventory.time_on_hosts(Timestamp::now()));
-    if lacks_test_restore && observer.cluster.runtime.uses_images() {
-        outlook.in_place.push(outlook::untested(&newest.id));
-    }
-    if needs_token && !recorded.values().any(|member| member.has_server_token()) {
-        outlook.kept_elsewhere.push(outlook::token_of_clients());
-    }
-    // A backup has the ID of its run, and the one of that very run was taken before its changes.
-    let unrecorded =
-        observer.history.baseline().and_then(|baseline| baseline.setup_changed_by).filter(|run| *run >= newest.id);
-    if run_on_hosts(inventory).is_none() {
-        outlook.on_empty_hosts.extend(unrecorded.as_deref().map(outlook::outdated_record));
-    }
-    Ok(outlook)
 }
 
 async fn reissue_all(

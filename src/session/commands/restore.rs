@@ -9,7 +9,7 @@ use super::missing_parts::plan_missing_parts;
 use super::rebuild::{Rebuild, prepare_rebuild};
 use super::sources::{RestoreOrigin, is_named_by_path, open_source, report_reading};
 use super::watchers::has_leases;
-use crate::backup::{self, ExamineBy, Examined, Opened, Repository, Shrunk, Tools, TrialListens, carried, packed_set};
+use crate::backup::{self, ExamineBy, Examined, Opened, Repository, Tools, TrialListens, carried, packed_set};
 use crate::etcd::{Record, SnapshotDb};
 use crate::execute::interfaces::event::Event;
 use crate::execute::world::RestoreWorld;
@@ -26,7 +26,7 @@ use crate::plan::commands::restore::foreign::{self, SnapshotTraits};
 use crate::plan::commands::restore::{self, Begin, RestoreInput};
 use crate::plan::model::{
     Action, ClusterPart, Command, CopyPlan, Fate, Kind, Note, Plan, Proof, Request, RestoreChoices, RestoreSource,
-    SavedV2, SavedV3, SnapshotFile, StepId,
+    StepId,
 };
 use crate::plan::preconditions::checks::external::{HostCommand, check_command};
 use crate::plan::preconditions::data_swap::{self, Notes};
@@ -36,10 +36,11 @@ use crate::plan::rules::PlanRule;
 use crate::session::base::{Events, SessionError};
 use crate::session::change::{ApplyProgress, Change, Frontend, note_former_client_urls};
 use crate::session::observation::{Live, Observer, Scope};
+use crate::session::planning::restore_outlook::restore_source;
 use crate::session::planning::{Planned, Planner, check_ca_of_new_members};
 use crate::session::stored::{BackupStore, ClusterHistory};
 use crate::spec::model::{Cluster, Verify};
-use crate::units::{Bytes, ClusterName, Revision, Timestamp, Version};
+use crate::units::{Bytes, ClusterName, Revision, Timestamp};
 
 /// More than an identity record has, because keys have come and gone between the two.
 const COMPARED_KEYS: usize = 256;
@@ -467,63 +468,6 @@ async fn examine(
     };
     let examined = backup::examine(by, opened, &tools, &history.state.scratch_dir()?).await;
     examined.map_err(SessionError::NotRestorable)
-}
-
-pub(super) fn restore_source(
-    cluster: &Cluster,
-    opened: &Opened,
-    examined: &Examined,
-    proof: Proof,
-    kubernetes: bool,
-    shrunk: Shrunk,
-    highest_revision: Revision,
-) -> RestoreSource {
-    let manifest = &opened.kept.manifest;
-    let source = RestoreSource {
-        id: manifest.id.clone(),
-        path: opened.kept.path.clone(),
-        cluster: manifest.cluster.clone(),
-        cluster_id: Some(manifest.cluster_id),
-        taken_at: manifest.taken_at,
-        member: manifest.member.clone(),
-        version: manifest.server_version.clone(),
-        proof,
-        v3: opened.snapshot.as_ref().zip(examined.v3.as_ref()).map(|(file, v3)| SavedV3 {
-            size: file.size,
-            revision: v3.revision,
-            keys: v3.keys.as_ref().map(|keys| (keys.keys, keys.digest)),
-            hash_kv: v3.hash_kv,
-            alarms: v3.alarms.clone(),
-            told_down_to: v3.told_down_to,
-            kubernetes,
-            without_history: shrunk.history,
-            highest_revision,
-            has_authentication: false,
-            without_no_space_alarm: shrunk.no_space_alarm,
-        }),
-        v2: opened.v2_archive.as_ref().map(|file| {
-            let recorded = manifest.v2.as_ref().and_then(|v2| v2.keys.clone());
-            let keys = examined.v2.as_ref().map(crate::etcd::V2Tree::digest).or(recorded);
-            SavedV2 { size: file.size, keys: keys.map(|keys| (keys.keys, keys.digest)) }
-        }),
-        snapshot_file: None,
-        why_foreign: None,
-        bump_revision: None,
-    };
-    if !opened.is_snapshot_file() {
-        return source;
-    }
-    RestoreSource {
-        cluster: cluster.name.clone(),
-        cluster_id: None,
-        // Without a recorded version, the test restore shows whether the declared version can read the data.
-        version: manifest.cluster_version.clone().unwrap_or_else(|| cluster.version.clone()),
-        snapshot_file: Some(SnapshotFile {
-            minor: manifest.cluster_version.as_ref().map(Version::minor),
-            is_database: opened.is_database(),
-        }),
-        ..source
-    }
 }
 
 /// The test restore of a smaller snapshot takes about a second, and lets the plan show its keys.

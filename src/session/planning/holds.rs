@@ -35,10 +35,9 @@ pub(in crate::session) async fn observe_holds(
 pub(in crate::session) fn edited_members(observer: &Observer<'_>, inventory: &Inventory) -> Vec<MemberName> {
     let baseline = observer.history.baseline().unwrap_or_default();
     let survey = Survey::from_inventory(inventory);
-    let edited = survey
-        .members
-        .iter()
-        .filter(|member| baseline.has_pending_edit(member, observer.drift, &observer.modules.knowledge));
+    let edited = survey.members.iter().filter(|member| {
+        baseline.has_pending_edit(observer.cluster, member, observer.drift, &observer.modules.knowledge)
+    });
     edited.map(|member| member.view.name.clone()).collect()
 }
 

@@ -26,7 +26,7 @@ use crate::plan::{Input, refused_creation};
 use crate::session::base::{Events, SessionError};
 use crate::session::observation::{Existence, Live, NeedsFiles, Scope};
 use crate::session::stored::{changing_runs, has_succeeded};
-use crate::spec::model::{Cluster, Toggle};
+use crate::spec::model::{Cluster, SettingsPolicy, Toggle, ToolPolicy};
 use crate::state::StoredRun;
 use crate::units::{MemberName, Version};
 
@@ -80,6 +80,7 @@ impl Planner<'_> {
         live.gathered.owed_client_urls = self.history.owed_client_urls()?;
         // The certificates are read from the hosts.
         self.observer.require_identity(&live, Intent::Change)?;
+        let drift_basis = self.find_reverts(&mut live).await;
         let history = self.history.membership_history();
         let leaving = history.split_done(replace, &live.observation.inventory).left;
         let certificates = observe_certificates(self.cluster, &live, &leaving).await?;
@@ -103,6 +104,7 @@ impl Planner<'_> {
         if let Some(registry) = self.history.registry {
             shared_binary::accept_if_declared(&mut plan, &live.observation.inventory, &registry.clusters);
         }
+        Box::pin(self.add_left_drift(&mut plan, &mut live, drift_basis, certificates)).await;
         if !plan.kind.changes_members() {
             self.observer.drop_absent(&mut live);
         }
@@ -238,7 +240,14 @@ impl Planner<'_> {
 
 /// Refuses a plan that was made from another declaration of the cluster.
 pub(crate) fn check_declares(cluster: &Cluster, saved: &Plan) -> Result<(), SessionError> {
-    let declared = cluster.sealed();
+    let mut declared = cluster.sealed();
+    // A plan that leaves a created member's files and tools alone does less than the spec allows, and nothing else.
+    if declared.runtime.is_managed() && saved.declared.rollout.settings == SettingsPolicy::Keep {
+        declared.rollout.settings = SettingsPolicy::Keep;
+    }
+    if declared.runtime.is_managed() && saved.declared.tools == ToolPolicy::Keep {
+        declared.tools = ToolPolicy::Keep;
+    }
     if saved.declared == declared {
         return Ok(());
     }

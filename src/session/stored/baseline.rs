@@ -1,4 +1,4 @@
-//! The drift baseline: the options and units that members had when the user last approved them.
+//! The drift baseline: the options and units that members had when they were last accepted.
 
 use super::parts::{BackupStore, ClusterHistory, StoreRole};
 use super::records::changing_runs;
@@ -8,30 +8,44 @@ use crate::facts::inventory::Inventory;
 use crate::health::causes::FailedCommand;
 use crate::health::identity::Evidence;
 use crate::plan::commands::apply::FormerName;
+use crate::plan::model::Plan;
 use crate::session::base::SessionError;
-use crate::units::{ClusterId, ClusterName, MemberName, Problem, fix, quorate};
+use crate::units::{ClusterId, ClusterName, Problem, fix, quorate};
 
 impl ClusterHistory<'_> {
-    pub(in crate::session) fn approve(&self, inventory: &Inventory) -> Vec<MemberName> {
+    /// Records what a run is about to write, so that it is not taken for a manual change.
+    pub(in crate::session) fn expect_changes(&self, plan: &Plan, inventory: &Inventory) {
+        let before = self.baseline().unwrap_or_default();
+        self.save_baseline(&before, &before.clone().expecting(plan, inventory, &self.modules.knowledge));
+    }
+
+    /// Records that the runs so far have ended, and moves what they have written into the baseline.
+    pub(in crate::session) fn conclude_runs(&self, inventory: &Inventory) {
         let before = self.baseline().unwrap_or_default();
         let newest = changing_runs(self.state, &self.cluster.name).ok().and_then(|mut runs| runs.next());
         let next = before
-            .renewed(inventory, &self.modules.knowledge)
+            .advanced(self.cluster, inventory, &self.modules.knowledge)
             .with_addresses(self.cluster, inventory)
             .after(newest.map(|(id, _)| id));
         let mut next = self.identified(next, inventory);
         next.remember_healthy(inventory);
-        let changed = before.changed(&next).cloned().collect();
         self.save_baseline(&before, &next);
-        changed
     }
 
-    /// Ends the report of a damaged baseline, and returns whether there was one. A run does not end it, because it may be
-    /// unattended, and its plan shows nothing of what it leaves alone.
-    pub(in crate::session) fn accept_baseline_after_damage(&self) -> bool {
-        let mut was_damaged = false;
-        self.update_baseline(|baseline| was_damaged = std::mem::take(&mut baseline.was_damaged));
-        was_damaged
+    /// Returns the baseline with the members as they are, which also ends the report of a damaged one.
+    pub(in crate::session) fn renewed_baseline(&self, inventory: &Inventory) -> Baseline {
+        let before = self.baseline().unwrap_or_default();
+        let mut next = before.renewed(inventory, &self.modules.knowledge).with_addresses(self.cluster, inventory);
+        next.was_damaged = false;
+        next
+    }
+
+    /// Stores [`Self::renewed_baseline`], and returns whether that has worked.
+    pub(in crate::session) fn accept_members(&self, inventory: &Inventory) -> bool {
+        let next = self.renewed_baseline(inventory);
+        self.save_baseline(&self.baseline().unwrap_or_default(), &next);
+        self.baseline()
+            .is_some_and(|stored| !stored.was_damaged && stored.renewed(inventory, &self.modules.knowledge) == stored)
     }
 
     /// A member that is observed for the first time has no baseline, so its current options become one.

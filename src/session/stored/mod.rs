@@ -8,8 +8,10 @@ pub(super) mod parts;
 pub(super) mod past_changes;
 pub(super) mod records;
 pub(super) mod rehearsals;
+mod setup;
 
 pub(super) use origin::{doubts_about, require_signing_key};
 pub(super) use parts::{BackupAccess, BackupStore, ClusterHistory, StoreRole};
 pub(super) use records::{Records, changing_runs, has_succeeded, kept_backups, needed_runs_of, stored_scope};
 pub(super) use rehearsals::Phase;
+pub(super) use setup::{StoredSetup, public_setup, stored_setup};

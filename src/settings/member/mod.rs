@@ -43,7 +43,7 @@ pub struct UnrewritableOption {
 pub struct RequiredOptions {
     /// Added only if missing. An existing value is the user's choice, and is kept.
     pub set: BTreeMap<String, String>,
-    /// Added if missing. An existing value is overwritten.
+    /// Added if missing. An existing value is overwritten, and an empty one removes the option.
     pub declared: BTreeMap<String, String>,
 }
 
@@ -74,7 +74,7 @@ pub fn rewrite(
     // that option.
     let mut environment = rewriter.environment(runs, &args);
     let in_file = |entries: &Option<Vec<_>>| Some(yaml::options(entries.as_ref()?, Some(to), knowledge));
-    for (name, value) in wanted.set.iter().chain(&declared) {
+    for (name, value) in wanted.set.iter().chain(&declared).filter(|(_, value)| !value.is_empty()) {
         // A replacement of another option also counts as set.
         let is_argument = command_line::settings(&args, false, knowledge).iter().any(|setting| setting.name == *name);
         let is_variable = environment.iter().any(|(set, value)| *set == option_variable(name) && !value.is_empty());

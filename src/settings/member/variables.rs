@@ -52,7 +52,12 @@ impl Rewriter<'_> {
         let is_set_twice = |option: &&OptionFact| {
             self.in_one_place_only() && as_argument.iter().any(|setting| setting.name == option.name)
         };
-        let twice: Vec<&OptionFact> = hidden.into_iter().filter(is_set_twice).collect();
+        // Once that argument is removed, the variable would take effect.
+        let is_uncovered = |option: &&OptionFact| {
+            self.facts.config_file.is_none() && declared.get(&option.name).is_some_and(String::is_empty)
+        };
+        let twice: Vec<&OptionFact> =
+            hidden.into_iter().filter(|option| is_set_twice(option) || is_uncovered(option)).collect();
         settings.extend(twice.iter().map(setting));
         decisions.extend(twice.iter().map(|_| Decision::Becomes(Vec::new())));
         let assignments: Vec<Option<(usize, Variable)>> = effective.iter().chain(&twice).map(assignment).collect();

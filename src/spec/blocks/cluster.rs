@@ -70,7 +70,7 @@ fn read_body(
 ) -> Option<Cluster> {
     let file = section.file;
     let rollout = section.block("rollout", cx).map(|block| policies::rollout(file, block, cx));
-    let rollout = rollout.unwrap_or_else(policies::default_rollout);
+    let (mut rollout, settings_policy) = rollout.unwrap_or_else(|| (policies::default_rollout(), None));
     let version = version(section, rollout.pre_releases, cx);
     let via = via(section, rollout.pre_releases, cx);
     let identity = section.parsed("identity", SpecRule::Value, "Invalid identity", cx).map(|pin| pin.value);
@@ -89,6 +89,9 @@ fn read_body(
         Some(block) => runtime::read(file, block, all_local, cx),
         None => runtime::default(),
     };
+    if runtime.is_managed() {
+        rollout.settings = settings_policy.unwrap_or(crate::spec::model::SettingsPolicy::Rewrite);
+    }
     check_conflicts(&members, &runtime, cx);
     taken.extend(members.iter().map(|read| UsedEndpoint::new(read, &runtime)));
     let release::Releases { sources: releases, tools, requires_sandbox } =

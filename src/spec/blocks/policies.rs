@@ -114,7 +114,8 @@ pub fn default_rollout() -> Rollout {
     }
 }
 
-pub fn rollout(file: FileId, block: &Block, cx: &mut Cx) -> Rollout {
+/// Also returns `settings` if the block has it, because its default depends on the runtime.
+pub fn rollout(file: FileId, block: &Block, cx: &mut Cx) -> (Rollout, Option<SettingsPolicy>) {
     let section = Section::from_block(file, block, "rollout block", cx).checked_against(&ROLLOUT, cx);
     let defaults = default_rollout();
     let settings = [("keep", SettingsPolicy::Keep), ("rewrite", SettingsPolicy::Rewrite)];
@@ -122,7 +123,8 @@ pub fn rollout(file: FileId, block: &Block, cx: &mut Cx) -> Rollout {
     let pre_releases = [("refuse", PreReleases::Refuse), ("allow", PreReleases::Allow)];
     let users = [("may-change", Users::MayChange), ("frozen", Users::Frozen)];
     let failures = [("rollback-member", OnFailure::RollbackMember), ("halt", OnFailure::Halt)];
-    Rollout {
+    let settings = section.choice("settings", &settings, cx);
+    let rollout = Rollout {
         allow_downtime: section.flag("allow_downtime", cx).map_or(defaults.allow_downtime, |flag| flag.value),
         removes_unlisted: section
             .choice("unlisted_members", &[("refuse", false), ("remove", true)], cx)
@@ -146,12 +148,13 @@ pub fn rollout(file: FileId, block: &Block, cx: &mut Cx) -> Rollout {
         gate_timeout: timeout(&section, "gate_timeout", cx).unwrap_or(defaults.gate_timeout),
         v2_settle: duration(&section, "v2_settle", cx).unwrap_or(defaults.v2_settle),
         compare_hashes: toggle(&section, "compare_hashes", cx).unwrap_or(defaults.compare_hashes),
-        settings: section.choice("settings", &settings, cx).unwrap_or(defaults.settings),
+        settings: settings.unwrap_or(defaults.settings),
         v2_content: section.choice("v2_content", &v2_content, cx).unwrap_or(defaults.v2_content),
         users: section.choice("users", &users, cx).unwrap_or(defaults.users),
         pre_releases: section.choice("pre_releases", &pre_releases, cx).unwrap_or(defaults.pre_releases),
         availability: availability(file, &section, cx),
-    }
+    };
+    (rollout, settings)
 }
 
 fn availability(file: FileId, section: &Section, cx: &mut Cx) -> Availability {

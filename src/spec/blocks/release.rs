@@ -44,7 +44,9 @@ pub(super) fn read_all(cluster: &Section, version: Option<&Version>, runtime: &R
     if sources.is_empty() {
         sources.push(ReleaseSource::Upstream);
     }
-    Releases { sources, tools: tools.unwrap_or_default(), requires_sandbox }
+    let has_installed_tools = runtime.is_managed() && runtime.is_host_service();
+    let tools = tools.unwrap_or(if has_installed_tools { ToolPolicy::Update } else { ToolPolicy::Keep });
+    Releases { sources, tools, requires_sandbox }
 }
 
 /// `earlier` is what another block has set.

@@ -82,7 +82,10 @@ pub fn read(
             }
             Ok(Some(text)) => {
                 let text = known.unwrap_or(Takes::Text).normalize(&key, text);
-                if let Some(expected) = known.and_then(|takes| takes.refuses(&text)) {
+                // An empty value removes an option of any type.
+                if !text.is_empty()
+                    && let Some(expected) = known.and_then(|takes| takes.refuses(&text))
+                {
                     let detail = format!(
                         "{key} must be {expected}, but got {}. etcd would not start with this value.",
                         text::quoted(&text)

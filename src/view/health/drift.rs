@@ -14,6 +14,7 @@ use crate::view::fleet::{self, Row};
 use crate::view::health::causes::write_causes;
 use crate::view::health::exposure;
 use crate::view::output::Output;
+use crate::view::plans::step::diff_tone;
 use crate::view::terminal::page::{LABEL, Page, Style, Tone, cell};
 use crate::view::terminal::words;
 use crate::view::terminal::words::count;
@@ -150,11 +151,11 @@ pub(in crate::view) fn subject(finding: &Finding) -> String {
     words::subject_name(finding.member.as_ref(), host)
 }
 
-/// Groups the findings that several members share: those of one check that have the same subject and the same fix.
+/// Groups the findings that several members share: those of one check that have the same subject, fix and diff.
 fn shared<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Vec<Vec<&'a Finding>> {
     let keyed = findings.into_iter().enumerate().map(|(index, finding)| {
         let alone = finding.member.is_none().then_some(index);
-        ((finding.rule, &finding.subject, &finding.fixes, alone), finding)
+        ((finding.rule, &finding.subject, &finding.fixes, &finding.diff, alone), finding)
     });
     group_pairs(keyed).into_iter().map(|(_, group)| group).collect()
 }
@@ -182,9 +183,14 @@ pub(in crate::view) fn write_findings<'a>(
         page.row(2, &[cell(tone, &(index + 1).to_string(), 4)], Tone::Strong, &title(group));
         write_values(page, "declared", group, |finding| &finding.expected);
         write_values(page, "found", group, |finding| &finding.observed);
+        for line in &first.diff {
+            page.verbatim(8, diff_tone(line), &escape(line));
+        }
         let (label, text) =
             first.cause(causes).map_or(("fix", first.joined_fix()), |cause| ("cause", Fix::from(&cause.summary)));
-        page.hint(6, cell(Tone::Faint, label, LABEL), text);
+        if !text.is_empty() {
+            page.hint(6, cell(Tone::Faint, label, LABEL), text);
+        }
     }
 }
 

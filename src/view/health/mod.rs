@@ -8,4 +8,5 @@ pub(crate) mod drift_page;
 pub(in crate::view) mod exposure;
 pub(crate) mod metrics;
 pub(crate) mod notice;
+pub(crate) mod refresh;
 pub(crate) mod status;

@@ -10,7 +10,7 @@ use crate::units::escape::escape;
 use crate::units::{MemberName, RuleId, Span, group_pairs, listed};
 use crate::view::plans::actions::member::installed_paths;
 use crate::view::plans::actions::{
-    Description, Marker, auth, certificates, describe, followers, keys, membership, moves, space, tools,
+    Description, Marker, auth, certificates, describe, followers, host_repair, keys, membership, moves, space, tools,
 };
 use crate::view::plans::merge::{merged_notes, write_diffs_of};
 use crate::view::plans::plan::{alone, last_line, mixed_versions, step_after_no_return, unresponsive, version_path};
@@ -265,6 +265,12 @@ fn write_options<'a>(page: &mut Page, steps: impl Iterator<Item = &'a Step>) {
     for text in steps.iter().flat_map(|step| tools::changes(tools::of_action(&step.action))) {
         write_attribute(page, "~", "tool", &text);
     }
+    for step in &steps {
+        let Action::Cluster(ClusterOp::RepairHost(repair)) = &step.action else { continue };
+        for (name, text) in host_repair::changes(repair) {
+            write_attribute(page, "~", name, &text);
+        }
+    }
     for (member, change) in steps.iter().filter_map(|step| step.action.peer_url_change()) {
         write_attribute(page, "~", "peer URL", &format!("of {member}: {}", membership::url_change(change)));
     }
@@ -300,7 +306,9 @@ fn changed_options(change: &SettingsChange) -> Vec<String> {
         let is_command_line = |line: &str| match file.kind {
             SettingsKind::Arguments => true,
             SettingsKind::Manifest => line.trim_start().starts_with("- ") && line.contains("--"),
-            SettingsKind::Unit | SettingsKind::DropIn => !line.contains("ETCD_") || line.contains("ExecStart"),
+            SettingsKind::Unit | SettingsKind::DropIn => {
+                line.contains("ExecStart=") || !(line.contains("ETCD_") || is_directive(line))
+            }
             SettingsKind::Environment => !line.starts_with("ETCD_") || line.contains("--"),
             SettingsKind::ContainerUnit | SettingsKind::ContainerScript | SettingsKind::Compose => {
                 !line.contains("ETCD_")
@@ -321,6 +329,11 @@ fn changed_options(change: &SettingsChange) -> Vec<String> {
     let removed = old.iter().filter(|line| !new.contains(line)).map(|line| format!("- {line}"));
     let added = new.iter().filter(|line| !old.contains(line)).map(|line| format!("+ {line}"));
     removed.chain(added).collect()
+}
+
+/// Whether a line of a unit has the form `Name=value`.
+fn is_directive(line: &str) -> bool {
+    line.split_once('=').is_some_and(|(name, _)| name.chars().all(|letter| letter.is_ascii_alphanumeric()))
 }
 
 /// Writes each indented YAML key with its section, because the sections for clients and for peers have the same keys.

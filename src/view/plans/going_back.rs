@@ -13,7 +13,7 @@ const FATES: [(Fate, &str); 4] = [
 ];
 
 pub(super) fn write_fates(page: &mut Page, plan: &Plan) {
-    if plan.way_back().is_none() {
+    if plan.way_back().is_none() || plan.has_gone_back() {
         return;
     }
     page.paragraph_break();

@@ -74,7 +74,7 @@ pub fn last_line(plan: &Plan) -> String {
     } else if plan.kind == Kind::InstallMissing {
         format!("Nothing left to install in cluster {cluster}. `status` shows what a member needs to start.")
     } else if plan.differences_left > 0 {
-        format!("Nothing to apply, but cluster {cluster} does not match the spec: see the warnings.")
+        format!("Nothing to apply, but cluster {cluster} has drifted: see the warnings.")
     } else {
         format!("No changes. Cluster {cluster} matches the spec: {members} at {to}.")
     }
@@ -107,7 +107,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
             if plan.kind == Kind::InstallMissing { "to repair" } else { "to install, and then the backup to restore" },
         ),
         (operations(|it| matches!(it, ClusterOp::UninstallMember { .. })), "to uninstall"),
-        (operations(|it| matches!(it, ClusterOp::RepairBinary(_))), "to repair"),
+        (operations(|it| matches!(it, ClusterOp::RepairBinary(_) | ClusterOp::RepairHost(_))), "to repair"),
         (replaced, if plan.kind.restores() { "to restore, all at once" } else { "to roll back, all at once" }),
         (
             if replaced > 0 {
@@ -186,6 +186,7 @@ pub(in crate::view) fn title(plan: &Plan) -> String {
         (Kind::NotifyClients, _) => "update clients".to_owned(),
         (Kind::EditKubeadmConfig, _) => "update kubeadm-config".to_owned(),
         (Kind::Tools, _) => format!("update the tools to {to}"),
+        (Kind::RepairHosts, _) => "repair units and modes".to_owned(),
         (Kind::InstallMissing, _) => "install missing parts".to_owned(),
         (Kind::RestoreKeys, _) => "restore keys".to_owned(),
         (Kind::Destroy, _) => "destroy".to_owned(),

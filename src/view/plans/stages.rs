@@ -20,6 +20,7 @@ pub(crate) fn subject_name(subject: StageSubject) -> &'static str {
         StageSubject::ClientTls => "TLS for clients",
         StageSubject::Settings => "settings",
         StageSubject::Version => "version",
+        StageSubject::Hosts => "units and modes",
         StageSubject::Tools => "tools",
         StageSubject::Data => "move of data",
         StageSubject::Clients => "clients",

@@ -143,6 +143,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 Kind::Urls => "has its new URLs".to_owned(),
                 Kind::Auth => "has the declared users and roles".to_owned(),
                 Kind::Tools => format!("has the tools of {to}"),
+                Kind::RepairHosts => "has its units and modes repaired".to_owned(),
                 Kind::RestoreKeys => "has the restored keys".to_owned(),
                 Kind::Rollback if !left_on_newer_minor(plan).is_empty() => {
                     format!("has all its members again, but is not back at {to} yet")
@@ -213,7 +214,7 @@ pub(in crate::view) fn rollback_hint(summary: &RunSummary) -> Fix {
             fix!("apply the previous spec")
         }
         (Kind::Tools, _) => fix!("each replaced tool is kept beside the new one, as .NAME.quorate-previous"),
-        (Kind::InstallMissing, _) => fix!("nothing was replaced, so there is nothing to roll back"),
+        (Kind::InstallMissing | Kind::RepairHosts, _) => fix!("nothing was replaced, so there is nothing to roll back"),
         (Kind::Auth, _) => fix!("declare the previous users and roles, and apply"),
         (Kind::Certificates, _) => {
             fix!("declare the previous CA as ca_cert, keep the new one in trust, and apply")

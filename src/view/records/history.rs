@@ -151,6 +151,7 @@ impl RunRecord {
             (Some(Kind::Destroy), _) => "destruction".to_owned(),
             (Some(Kind::Urls), _) => "change of URLs".to_owned(),
             (Some(Kind::Tools), _) => "update of the tools".to_owned(),
+            (Some(Kind::RepairHosts), _) => "repair of units and modes".to_owned(),
             (Some(Kind::MoveData), _) => "move of data".to_owned(),
             (Some(Kind::NotifyClients), _) => "update of the clients".to_owned(),
             (Some(Kind::EditKubeadmConfig), _) => "update of kubeadm-config".to_owned(),

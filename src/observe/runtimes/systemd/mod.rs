@@ -1,5 +1,7 @@
 //! Observes a member that a systemd unit runs.
 
+use std::collections::BTreeMap;
+
 use super::{RuntimeObserver, text_file};
 use crate::facts::inventory::HostFacts;
 use crate::facts::settings::{SettingsFile, SettingsKind};
@@ -157,10 +159,13 @@ pub struct Unit {
     /// The path and text of the unit file and its drop-ins, in the order in which systemd reads them. Files with
     /// secrets are omitted.
     pub files: Vec<(String, Vec<u8>)>,
+    /// The text of every one of those files by path, with the lines that mention a secret hidden.
+    pub outlines: BTreeMap<String, String>,
 }
 
 impl Unit {
-    pub const KEYS: &[&str] = &["unit", "exec", "variables", "bus-variables", "unit-file", "unit-sha256"];
+    pub const KEYS: &[&str] =
+        &["unit", "exec", "variables", "bus-variables", "unit-file", "unit-outline", "unit-sha256"];
 
     pub fn apply(&mut self, record: &Record) {
         let text = String::from_utf8_lossy(&record.blob);
@@ -169,7 +174,11 @@ impl Unit {
             "exec" => self.exec = systemd::parse_busctl_exec(&text),
             "variables" => self.variables = systemd::variables(&text),
             "bus-variables" => self.variables = systemd::parse_busctl_variables(&text),
-            "unit-file" => self.files.push((record.text.clone(), record.blob.clone())),
+            "unit-file" => {
+                self.files.push((record.text.clone(), record.blob.clone()));
+                self.outlines.insert(record.text.clone(), text.into_owned());
+            }
+            "unit-outline" => drop(self.outlines.insert(record.text.clone(), text.into_owned())),
             "unit-sha256" => self.sha256 = record.text.parse().ok(),
             _ => {}
         }

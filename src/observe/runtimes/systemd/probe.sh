@@ -60,6 +60,13 @@ report_variables() {
                print out }' | filter_variables "$names" | encode variables
 }
 
+# Keeps only the name of a directive whose line mentions a secret. The value may be on the line that continues it.
+hide_secret_lines() {
+    awk '{ named = tolower($0) ~ /password|secret/
+           if (named || continued) print (match($0, /^[A-Za-z]+=/) ? substr($0, 1, RLENGTH) : "") "(hidden)"; else print
+           continued = (named || continued) && /\\[[:space:]]*$/ }'
+}
+
 report_unit() {
     command -v systemctl >/dev/null 2>&1 || return 0
     show=$(systemctl show --no-pager -p Id -p LoadState -p ActiveState -p SubState -p UnitFileState -p MainPID \
@@ -160,7 +167,11 @@ report_unit() {
     emit_text unit "$unit_state"
     unit_files=$files
     for file in $files; do
-        has_secret "$file" || read_file "$file" | encode "unit-file $file"
+        if has_secret "$file"; then
+            read_file "$file" | hide_secret_lines | encode "unit-outline $file"
+        else
+            read_file "$file" | encode "unit-file $file"
+        fi
     done
     [ -n "$base" ] || base=/
     # `systemctl show` joins arguments with spaces. If the running process has the same words, none contains a space,

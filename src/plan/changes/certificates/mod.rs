@@ -9,7 +9,7 @@ mod kubeadm;
 mod repair;
 mod separation;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use crate::diff::certificates::{Needs, Observed};
 use crate::facts::inventory::{self, Inventory};

@@ -65,8 +65,8 @@ fn running(files: &str) -> Vec<Vec<TlsFile>> {
     vec![member(files, Some(files)); 3]
 }
 
-/// Returns what is refused. `declared` is `CLIENT`, or `CLIENT/PEER` with a `peer` block.
-fn refused(members: Vec<Vec<TlsFile>>, declared: &str, allow_ca_merge: bool) -> Vec<String> {
+/// `declared` is `CLIENT`, or `CLIENT/PEER` with a `peer` block.
+fn observed(members: Vec<Vec<TlsFile>>, declared: &str, allow_ca_merge: bool) -> Observed {
     let (client, peer) = declared.split_once('/').map_or((declared, None), |(client, peer)| (client, Some(peer)));
     let mut policy = Certificates {
         key_type: Default::default(),
@@ -83,14 +83,22 @@ fn refused(members: Vec<Vec<TlsFile>>, declared: &str, allow_ca_merge: bool) -> 
         tls: None,
     };
     policy.peer = peer.map(|_| policy.client_ca());
-    let observed = Observed {
+    Observed {
         policy,
         authorities: Authorities { client: authority(client), peer: peer.map(authority) },
         files: (1..).map(|number| format!("m{number}").parse().unwrap()).zip(members).collect(),
         kubeadm: BTreeMap::new(),
         client: Vec::new(),
         now: NOW,
-    };
+    }
+}
+
+pub(crate) fn of_another_ca() -> Observed {
+    observed(running("c/c"), "a", false)
+}
+
+fn refused(members: Vec<Vec<TlsFile>>, declared: &str, allow_ca_merge: bool) -> Vec<String> {
+    let observed = observed(members, declared, allow_ca_merge);
     let mut findings = Findings::default();
     separation::check(&healthy("3.5.37").cluster, &observed, &mut findings);
     findings.refusals.into_iter().map(|refusal| refusal.observed).collect()

@@ -1,5 +1,6 @@
 //! Plans a new cluster on hosts that have no trace of one. A new, empty cluster never replaces an existing one.
 
+pub(crate) mod compaction;
 mod existing;
 mod exposure;
 mod member;
@@ -72,7 +73,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
     let size = releases::largest_size(&pins);
     disk_space::check_store(input, survey, size, &mut findings);
     check_new_members(input, survey, &mut findings);
-    let actions = actions(input, survey, &mut findings, |_| {});
+    let actions = actions(input, survey, &mut findings, |spec| compaction::set_default(spec, input.knowledge));
     findings.stop_if_refused()?;
     let stage = stage_op(cluster, &cluster.version, survey.names_where(|_| true), releases::programs(input.releases));
     let why = "the binaries are staged and verified on all hosts before any member is created";

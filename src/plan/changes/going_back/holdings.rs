@@ -1,15 +1,17 @@
 //! Decides how older data gets what clients hold today: their leases and their logins. What cannot be carried over is a decision.
 
+use std::collections::BTreeSet;
+
 use crate::facts::inventory::MemberView;
 use crate::facts::survey::Survey;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
-use crate::plan::model::{Carry, RestoreChoices};
+use crate::plan::model::{Carry, Replacement, RestoreChoices};
 use crate::plan::preconditions::data_swap::{self, Notes};
 use crate::plan::preconditions::preparation::backup;
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
-use crate::units::{Problem, Revision, Timestamp, fix};
+use crate::units::{Problem, Revision, Timestamp, fix, listed};
 
 /// What is known about the data that a cluster goes back to.
 pub(in crate::plan) struct OlderData {
@@ -50,10 +52,38 @@ pub(in crate::plan) fn carry(
         users: keeps_users && why_not_users.is_none(),
         leases_are_in_files: source.is_none() && data_swap::notes(input.inventory) != Notes::None,
         source: source.map(|member| member.view.name.clone()),
+        undone_by: undone_by(input),
         uses_authentication,
         data_of: older.current_at,
     };
     (carry.leases || carry.users).then(|| Box::new(carry))
+}
+
+fn undone_by(input: &Input<'_>) -> BTreeSet<String> {
+    let Notes::One(note) = data_swap::notes(input.inventory) else { return BTreeSet::new() };
+    let each = input.inventory.members.iter().filter_map(MemberView::data_dir);
+    each.flat_map(|data| note.undone_by(data)).cloned().collect()
+}
+
+/// Returns the choices of a run that finishes `note`. Some members may have the result of the first run's.
+pub(in crate::plan) fn resumed_choices(
+    note: &Replacement,
+    asked: RestoreChoices,
+    findings: &mut Findings,
+) -> RestoreChoices {
+    let added = RestoreChoices {
+        restores_leases: asked.restores_leases && !note.restores_leases,
+        restores_users: asked.restores_users && !note.restores_users,
+        ..RestoreChoices::default()
+    };
+    if added != RestoreChoices::default() {
+        findings.rule(PlanRule::ReplacementUnderWay).refuse(
+            Problem::observed(format!("run {} was started without {}", note.run_label(), listed(added.options())))
+                .expected("all members must get the same leases and users")
+                .fix(fix!("finish it with ", note.invocation())),
+        );
+    }
+    RestoreChoices { restores_leases: note.restores_leases, restores_users: note.restores_users, ..asked }
 }
 
 pub(super) fn uses_authentication(cluster: &Cluster, survey: &Survey<'_>) -> bool {

@@ -6,7 +6,7 @@ use crate::facts::survey::Survey;
 use crate::knowledge::Feature;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
-use crate::plan::model::{Plan, Refusal, WayBack};
+use crate::plan::model::{Plan, Refusal, Replacement, ReplacementPhase, WayBack};
 use crate::plan::preconditions::data_swap::{self, Notes, may_have_served};
 use crate::plan::preconditions::needs::Watchers;
 use crate::plan::rules::PlanRule;
@@ -84,13 +84,21 @@ pub(in crate::plan) fn attach(plan: &mut Plan, input: &Input<'_>, watchers: &Wat
     let survey = Survey::from_inventory(input.inventory);
     let is_recovery = plan.way_back() == Some(WayBack::Recovery);
     // Restored data that has never served has shown clients nothing.
-    let undoes_served = plan.request.undoes_restore() && may_have_served(&survey);
+    let undone = match data_swap::notes(input.inventory) {
+        Notes::One(note) if plan.request.undoes_restore() => Some(note),
+        _ => None,
+    };
+    let undoes_served = undone.as_ref().is_some_and(|note| restored_data_may_have_served(&survey, note));
     if !is_recovery && !undoes_served && plan.way_back() != Some(WayBack::Points) {
         return Ok(());
     }
-    let choices = watchers.choices;
-    plan.request.choices = choices;
     let mut findings = Findings::default();
+    let choices = match plan.replacement().filter(|note| note.id.is_some()) {
+        Some(note) => holdings::resumed_choices(note, watchers.choices, &mut findings),
+        None => watchers.choices,
+    };
+    findings.stop_if_refused()?;
+    plan.request.choices = choices;
     let sources = sources(plan, input);
     let obstacle = obstacle(plan, input, &sources, watchers);
     if is_resumed(plan) {
@@ -112,7 +120,10 @@ pub(in crate::plan) fn attach(plan: &mut Plan, input: &Input<'_>, watchers: &Wat
     match &obstacle {
         Some(why) => ask_about_revisions(why, watchers.is_kubernetes, &mut findings),
         None => {
-            let reached = Reached::of(input, watchers.highest_revision, watchers.is_kubernetes);
+            // Only a serving member or the state of the restore's controller shows where its bump has led.
+            let unseen = undone.and_then(|note| note.bump_revision).filter(|_| !survey.any_serving());
+            let on_record = Revision(watchers.highest_revision.0.saturating_add(unseen.unwrap_or_default()));
+            let reached = Reached::of(input, on_record, watchers.is_kubernetes);
             // The revision of older data on a host is not known here, and an earlier bump may lie in between. A survivor has
             // every bump.
             let revision = if is_recovery { reached.highest } else { Revision(0) };
@@ -128,6 +139,12 @@ pub(in crate::plan) fn attach(plan: &mut Plan, input: &Input<'_>, watchers: &Wat
     }
     plan.warnings.extend(findings.warnings);
     Ok(())
+}
+
+/// An interrupted undo has moved away the data that shows whether a member has run.
+fn restored_data_may_have_served(survey: &Survey<'_>, note: &Replacement) -> bool {
+    let mut each = survey.members.iter().filter_map(|member| member.view.data_dir());
+    may_have_served(survey) || (note.phase != ReplacementPhase::Replacing && each.any(|data| note.is_undone_in(data)))
 }
 
 /// Each member whose data goes back, with the directories in which that data may be.

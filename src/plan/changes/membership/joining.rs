@@ -140,6 +140,7 @@ fn created(
         let own = spec.advertise_peer_urls.iter().map(|url| (spec.name.clone(), url.clone()));
         spec.initial_cluster = peers.iter().cloned().chain(own).collect();
         spec.joins = true;
+        create::compaction::set_as_in(spec, whole.inventory, whole.knowledge);
         if let Some(template) = changes.kept.iter().find_map(|member| manifest_template(member.facts()?)) {
             spec.unit_template = Some(template);
         }

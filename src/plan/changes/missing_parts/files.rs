@@ -176,6 +176,7 @@ fn creation(
         spec.initial_cluster = whole.members.iter().map(peer_url_of).collect();
         // If it ever loses its data too, it must not create a cluster.
         spec.joins = true;
+        create::compaction::set_as_in(spec, &as_new, input.knowledge);
         if let Some(token) = token {
             spec.token.clone_from(&token.value);
         }

@@ -83,7 +83,12 @@ fn predict_settings(cluster: &Cluster, view: &mut MemberView, knowledge: &Knowle
     if cluster.rollout.settings != SettingsPolicy::Rewrite {
         return;
     }
-    let Observed::Known(HostFacts { member: Some(facts), .. }) = &mut view.host else { return };
+    let reverted = settings::reverted(cluster, view, knowledge);
+    let Observed::Known(HostFacts { member: Some(facts), vitals, .. }) = &mut view.host else { return };
+    vitals.reverts.finish_pass();
+    if let Some(reverted) = reverted {
+        *facts = reverted;
+    }
     let to = &cluster.version;
     let left = running.as_ref().map(Version::minor).filter(|left| *left > to.minor());
     let set = match left.and_then(|left| knowledge.rung(to.minor(), left)) {

@@ -4,8 +4,8 @@
 //! The repair only restores the right file. The regular planner plans everything else, from an inventory in which the
 //! files are already repaired: a running member needs no restart, and a stopped one is started like any other.
 //!
-//! Otherwise a file that no package owns is not repaired. Its origin is unknown, so `binary-on-disk` refuses instead of
-//! overwriting it.
+//! Any other file is replaced only if quorate has created the member. In an adopted cluster its origin is unknown, so
+//! `binary-on-disk` refuses instead of overwriting it.
 
 use std::collections::BTreeSet;
 
@@ -60,6 +60,10 @@ fn reverted<'a>(
     let item =
         |found, wanted| Reverted { member, arch: &host.arch, path: &binary.path, package, found, found_sha256, wanted };
     if let Some(wanted) = crate::health::binary::replacement(cluster, survey, &member) {
+        return Some(item(binary.version.as_ref().unwrap_or(wanted), wanted));
+    }
+    if host.vitals.reverts.binary_file {
+        let wanted = &member.etcd()?.server_version;
         return Some(item(binary.version.as_ref().unwrap_or(wanted), wanted));
     }
     if package.is_none() && host.crash != Some(Crash::BinaryTooOld) {

@@ -13,7 +13,7 @@ use crate::health::address::can_change_urls;
 use crate::plan::base::draft::Projected;
 use crate::plan::base::input::Input;
 use crate::plan::changes::{
-    auth, certificates, data_move, kubeadm, maintenance, membership, stopped, tools, urls, versions,
+    auth, certificates, data_move, host_repairs, kubeadm, maintenance, membership, stopped, tools, urls, versions,
 };
 use crate::plan::commands::external;
 use crate::plan::commands::rollback::{self, RollbackMethod, RollbackRequest};
@@ -33,6 +33,8 @@ pub(in crate::plan) enum ChangeKind {
     Members,
     /// The `client_urls` hooks that an earlier stage or run owes.
     Clients,
+    /// Comes before the changes that restart members, which a wrong mode may keep from starting.
+    Modes,
     /// Comes before the changes that need disk space.
     Data,
     Certificates,
@@ -42,22 +44,25 @@ pub(in crate::plan) enum ChangeKind {
     Versions,
     Kubeadm,
     Users,
-    /// Comes last, because nothing depends on the tools.
+    /// Disabled units. Like the tools, they come last because nothing depends on them.
+    Units,
     Tools,
     /// Not in the order. It takes the place of a first stage that is refused.
     Start,
 }
 
-pub(in crate::plan) const ORDER: [ChangeKind; 10] = [
+pub(in crate::plan) const ORDER: [ChangeKind; 12] = [
     ChangeKind::ExpiredCertificates,
     ChangeKind::Members,
     ChangeKind::Clients,
+    ChangeKind::Modes,
     ChangeKind::Data,
     ChangeKind::Certificates,
     ChangeKind::Urls,
     ChangeKind::Versions,
     ChangeKind::Kubeadm,
     ChangeKind::Users,
+    ChangeKind::Units,
     ChangeKind::Tools,
 ];
 
@@ -69,7 +74,11 @@ impl ChangeKind {
             Aspect::Membership => matches!(self, Self::Members | Self::Versions),
             Aspect::ListedUrls | Aspect::Urls(_) => self == Self::Urls,
             Aspect::Running => matches!(self, Self::Versions | Self::Start),
-            Aspect::Version | Aspect::UnfinishedVersion | Aspect::Options => self == Self::Versions,
+            Aspect::Version | Aspect::UnfinishedVersion | Aspect::Options | Aspect::ManualChange => {
+                self == Self::Versions
+            }
+            Aspect::Modes => self == Self::Modes,
+            Aspect::Disabled => self == Self::Units,
             Aspect::DataDir => matches!(self, Self::Data | Self::Versions),
             Aspect::Kubeadm => self == Self::Kubeadm,
             Aspect::Users => self == Self::Users,
@@ -135,7 +144,7 @@ pub(super) struct Planned<'a> {
 impl<'a> Planned<'a> {
     fn new(kind: ChangeKind, mut plan: Plan, role: StageRole, after: Option<Facts<'a>>) -> Self {
         let is_repair = match kind {
-            ChangeKind::ExpiredCertificates | ChangeKind::Start => true,
+            ChangeKind::ExpiredCertificates | ChangeKind::Start | ChangeKind::Modes | ChangeKind::Units => true,
             ChangeKind::Urls | ChangeKind::Data => role == StageRole::Independent,
             _ => false,
         };
@@ -174,7 +183,7 @@ impl<'a> Planned<'a> {
             }
             // A rollback brings back what a member had before the upgrade, whatever else the spec declares by now.
             Aspect::Options if plan.kind.rolls_back() => plan.steps().any(restores_settings),
-            Aspect::DataDir | Aspect::Membership if plan.kind.rolls_back() => false,
+            Aspect::DataDir | Aspect::Membership | Aspect::ManualChange if plan.kind.rolls_back() => false,
             _ => self.kind.removes(aspect),
         }
     }
@@ -237,10 +246,12 @@ impl<'a> Planner<'_, 'a> {
         (!self.request.is_partly_destroyed).then_some(planned)
     }
 
-    /// Whether only users and tools are left to change.
+    /// Whether only users, disabled units and tools are left to change.
     pub fn are_members_as_declared(&self, diff: &Diff) -> bool {
         let has_stage = |aspect| {
-            ORDER.iter().any(|kind| !matches!(kind, ChangeKind::Users | ChangeKind::Tools) && kind.removes(aspect))
+            ORDER.iter().any(|kind| {
+                !matches!(kind, ChangeKind::Users | ChangeKind::Units | ChangeKind::Tools) && kind.removes(aspect)
+            })
         };
         !self.is_unchecked && self.facts.replace.is_empty() && !diff.differences().any(|found| has_stage(found.aspect))
     }
@@ -270,7 +281,7 @@ impl<'a> Planner<'_, 'a> {
             ChangeKind::Certificates => (differs || diff.why_unknown(Aspect::Certificates).is_some()) && has_data(),
             // If no member responds, an interrupted run may have left the member list behind the options.
             ChangeKind::Urls => differs || (self.is_unchecked && diff.why_unknown(Aspect::ListedUrls).is_some()),
-            ChangeKind::Tools => differs,
+            ChangeKind::Modes | ChangeKind::Units | ChangeKind::Tools => differs,
             ChangeKind::Start => false,
         }
     }
@@ -287,6 +298,8 @@ impl<'a> Planner<'_, 'a> {
                 let Projected { plan, after } = tools::decide(input, self.gathered)?;
                 Ok(Some(Planned::new(kind, plan, StageRole::Independent, self.facts.with(after))))
             }
+            ChangeKind::Modes => Ok(Some(self.repair_hosts(kind, host_repairs::correct_modes(input)))),
+            ChangeKind::Units => Ok(Some(self.repair_hosts(kind, host_repairs::enable_units(input)))),
             ChangeKind::Data => self.data(input).map(Some),
             ChangeKind::Clients => {
                 let plan = self.facts.owed.clone().and_then(|owed| clients::plan(input, owed));
@@ -298,6 +311,12 @@ impl<'a> Planner<'_, 'a> {
             }
             ChangeKind::Start => Ok(None),
         }
+    }
+
+    /// The members run as before, so the next stage can be planned even if none responds.
+    fn repair_hosts(&self, kind: ChangeKind, Projected { plan, after }: Projected) -> Planned<'a> {
+        let after = Facts { inventory: Cow::Owned(after), ..self.facts.clone() };
+        Planned::new(kind, plan, StageRole::Independent, Some(after))
     }
 
     fn members(&self, present: &Input<'_>) -> PlanResult<Option<Planned<'a>>> {

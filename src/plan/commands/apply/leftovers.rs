@@ -13,7 +13,9 @@ fn rule(aspect: Aspect) -> PlanRule {
         Aspect::Membership => PlanRule::MemberDeclared,
         Aspect::Running => PlanRule::MembersHealthy,
         Aspect::Version | Aspect::UnfinishedVersion => PlanRule::OneRelease,
-        Aspect::Options => PlanRule::SettingsAsDeclared,
+        Aspect::Options | Aspect::ManualChange => PlanRule::SettingsAsDeclared,
+        Aspect::Modes => PlanRule::ModesAsCreated,
+        Aspect::Disabled => PlanRule::UnitEnabled,
         Aspect::DataDir => PlanRule::DataDirAsDeclared,
         Aspect::Certificates => PlanRule::CertificatesAsDeclared,
         Aspect::ListedUrls | Aspect::Urls(_) | Aspect::FixedUrls | Aspect::TlsAgreement | Aspect::UnusedAddress => {
@@ -29,7 +31,9 @@ fn noun(aspect: Aspect) -> &'static str {
     match aspect {
         Aspect::Membership | Aspect::Running => "members",
         Aspect::Version | Aspect::UnfinishedVersion => "version",
-        Aspect::Options | Aspect::DataDir => "settings",
+        Aspect::Options | Aspect::DataDir | Aspect::ManualChange => "settings",
+        Aspect::Modes => "modes",
+        Aspect::Disabled => "disabled units",
         Aspect::Certificates => "certificates",
         Aspect::ListedUrls | Aspect::Urls(_) | Aspect::FixedUrls | Aspect::TlsAgreement | Aspect::UnusedAddress => {
             "URLs"
@@ -96,7 +100,8 @@ fn warn_of_refusals(plan: &Plan, refusals: &[Refusal], findings: &mut Findings) 
             | StageSubject::Users
             | StageSubject::Data
             | StageSubject::Clients
-            | StageSubject::Kubeadm,
+            | StageSubject::Kubeadm
+            | StageSubject::Hosts,
         ) => (PlanRule::StagesConverge, "the plan ends early"),
         _ => (PlanRule::UrlsAsDeclared, "only URLs change"),
     };

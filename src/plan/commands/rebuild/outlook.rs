@@ -9,7 +9,7 @@ use crate::plan::rules::PlanRule;
 use crate::spec::model::{Cluster, Pem};
 use crate::units::{Fix, Problem, Timestamp, fix, quorate};
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct RestoreOutlook {
     pub in_place: Vec<Problem>,
     pub on_empty_hosts: Vec<Problem>,

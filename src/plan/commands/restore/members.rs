@@ -70,6 +70,7 @@ pub(super) fn to_create(input: &Input<'_>, survey: &Survey<'_>, findings: &mut F
     create::check_new_members(input, &Survey::from_inventory(&new_hosts), findings);
     let advertises_plain = has_advertised_plain(input);
     let actions = create::actions(input, survey, findings, |spec| {
+        create::compaction::set_as_in(spec, input.inventory, input.knowledge);
         if advertises_plain {
             for url in &mut spec.advertise_client_urls {
                 *url = url.replacen("https:", "http:", 1);

@@ -128,7 +128,9 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
         None => revisions::choose_bump(from, &mut findings),
     };
     let backup = &RestoreSource { bump_revision, ..from.backup.clone() };
-    let from = &RestoreInput { backup, ..*from };
+    let choices =
+        marker.as_ref().map_or(from.choices, |note| holdings::resumed_choices(note, from.choices, &mut findings));
+    let from = &RestoreInput { backup, choices, ..*from };
     revisions::check_bump(from, &mut findings);
     let recorded_phase = marker.as_ref().map(|note| note.phase);
     let under_way = marker.map(|note| resume::with_actual_phase(note, &survey, &mut findings));

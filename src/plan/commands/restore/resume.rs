@@ -260,6 +260,8 @@ pub(super) fn replacement(
         source: from.backup.id.clone(),
         bump_revision: from.backup.bump_revision,
         has_holdings: false,
+        restores_leases: false,
+        restores_users: false,
         // All members have identical data, so none has to wait for another.
         first: members.keys().cloned().collect(),
         then: Vec::new(),

@@ -57,6 +57,8 @@ pub fn begin(
         source: set.runs().join(", "),
         bump_revision: None,
         has_holdings: false,
+        restores_leases: false,
+        restores_users: false,
         first: names.iter().take(quorum).cloned().collect(),
         then: names.iter().skip(quorum).cloned().collect(),
         // The copies contain the old member list, which may differ from the current one in its members or their URLs.

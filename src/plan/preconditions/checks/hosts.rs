@@ -273,6 +273,7 @@ fn check_declared_options(
                 "remove it from `settings` until all members run {}, because {present} does not recognize it",
                 cluster.version
             ),
+            _ if declared.is_empty() => "remove it from the member's configuration, and restart the member".to_owned(),
             (None, Some(file)) => match line_to_write(name, declared, &cluster.version, knowledge) {
                 Ok(line) => format!("write {line} in {file} and restart the member, or remove it from `settings`"),
                 Err(_) => "configure the member with arguments instead of a config file, or remove the option from \

@@ -4,14 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
+use crate::diff::options;
 use crate::facts::identity::{Declaration, RunNote, Topic};
 use crate::facts::inventory::{Inventory, MemberView};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::host_of;
 use crate::health::member_list::newest;
+use crate::knowledge::Knowledge;
 use crate::plan::model::{Note, Plan, StageSubject};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
+use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::Problem;
 use crate::units::{Sha256, Version, listed};
 
@@ -28,23 +30,53 @@ pub(crate) fn on_hosts(inventory: &Inventory) -> &[Declaration] {
 }
 
 /// Returns the declarations once `run` has applied the spec.
-pub(crate) fn after_run(cluster: &Cluster, inventory: &Inventory, run: &RunNote) -> Vec<Declaration> {
+pub(crate) fn after_run(
+    cluster: &Cluster,
+    inventory: &Inventory,
+    run: &RunNote,
+    knowledge: &Knowledge,
+) -> Vec<Declaration> {
     let earlier = on_hosts(inventory);
     let wanted = of_spec(cluster);
     let live = of_observation(cluster, inventory);
     let mut topics: BTreeSet<&Topic> = wanted.keys().chain(live.keys()).collect();
-    topics.extend(earlier.iter().filter(|one| one.value.is_some()).map(|one| &one.topic));
+    topics.extend(
+        earlier.iter().filter(|one| one.value.is_some() || one.written_option().is_some()).map(|one| &one.topic),
+    );
+    let is_written = |topic: &Topic| {
+        let Topic::Setting(name) = topic else { return None };
+        let was_written = earlier.iter().any(|one| one.written_option() == Some(name));
+        Some(was_written || writes_setting(cluster, inventory, name, knowledge))
+    };
     let declaration = |topic: &Topic| {
         let value = wanted.get(topic).cloned();
         let before = match earlier.iter().find(|one| one.topic == *topic) {
-            Some(unchanged) if unchanged.value == value => return unchanged.clone(),
+            Some(unchanged) if unchanged.value == value => {
+                return Declaration { is_written: is_written(topic), ..unchanged.clone() };
+            }
             Some(changed) => changed.value.clone(),
             None => live.get(topic).cloned(),
         };
         let changed_by = (before != value).then(|| run.clone());
-        Declaration { topic: topic.clone(), value, before, changed_by }
+        Declaration { topic: topic.clone(), value, before, changed_by, is_written: is_written(topic) }
     };
     topics.into_iter().map(declaration).collect()
+}
+
+/// An adopted member that has the declared value already has it from its owner.
+fn writes_setting(cluster: &Cluster, inventory: &Inventory, name: &str, knowledge: &Knowledge) -> bool {
+    let Some(value) = cluster.settings.get(name) else { return false };
+    let members = || inventory.members.iter().filter_map(|view| view.host.known()?.member.as_ref());
+    cluster.runtime.is_managed()
+        || (cluster.rollout.settings == SettingsPolicy::Rewrite
+            && members().next().is_some()
+            && members().all(|facts| options::differs(facts, name, value, knowledge)))
+}
+
+/// Returns the options that a run has set, and that the spec no longer declares.
+pub(crate) fn dropped_options<'a>(cluster: &Cluster, inventory: &'a Inventory) -> BTreeSet<&'a str> {
+    let written = on_hosts(inventory).iter().filter_map(Declaration::written_option);
+    written.filter(|name| !cluster.settings.contains_key(*name)).collect()
 }
 
 fn of_spec(cluster: &Cluster) -> Values {
@@ -120,11 +152,13 @@ pub(crate) fn undone_runs(
     undone.into_iter().map(warning).collect()
 }
 
-/// A run that has created the cluster, or has found it down, records every member as added. No spec can have missed that.
+/// A run that has created the cluster, or has found it down, records every member and setting as added. No spec can have
+/// missed that.
 fn is_first_record(declaration: &Declaration, run: &RunNote, all: &[Declaration]) -> bool {
     let is_member = |one: &Declaration| matches!(one.topic, Topic::Member(_));
     let is_older = |one: &Declaration| one.changed_by.as_ref().is_none_or(|other| other.at < run.at);
-    is_member(declaration) && declaration.before.is_none() && !all.iter().any(|one| is_member(one) && is_older(one))
+    let has_added_members = all.iter().any(|one| is_member(one) && one.changed_by.as_ref() == Some(run));
+    has_added_members && declaration.before.is_none() && !all.iter().any(|one| is_member(one) && is_older(one))
 }
 
 fn goes_back(declaration: &Declaration, wanted: Option<&String>) -> bool {
@@ -133,7 +167,8 @@ fn goes_back(declaration: &Declaration, wanted: Option<&String>) -> bool {
         // A checkout may have missed several upgrades.
         (Topic::Version, Some(before), Some(after)) if before < after => version(wanted) < Some(after),
         (Topic::Member(_), ..) => wanted == declaration.before.as_ref(),
-        // Whatever a spec leaves out stays as it is.
+        (Topic::Setting(_), ..) if declaration.written_option().is_some() => wanted == declaration.before.as_ref(),
+        // Whatever else a spec leaves out stays as it is.
         _ => wanted.is_some() && wanted == declaration.before.as_ref(),
     }
 }

@@ -100,14 +100,18 @@ pub fn is_ahead(running: &Version, leg: &Version, goal: &Version) -> bool {
     running.minor() > leg.minor() && running <= goal && leg < goal
 }
 
-/// Returns the members whose options differ from the spec, if the spec allows quorate to rewrite them, and those that
-/// move to another image. One that would not start again is included too, so that it is repaired or refused.
+/// Returns the members whose options differ from the spec, if the spec allows quorate to rewrite them, those with a manual
+/// change to revert, and those that move to another image. One that would not start again is included too, so that it is repaired or refused.
 fn to_restart(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> BTreeSet<MemberName> {
     let may_rewrite = cluster.rollout.settings == SettingsPolicy::Rewrite;
     let differs = |member: &&SurveyedMember<'_>| {
         let has_other_options = member.facts().is_some_and(|facts| settings::differ(cluster, facts, knowledge));
         let would_exit = !fatal_at_next_start(cluster, member, knowledge).is_empty();
-        (may_rewrite && has_other_options) || would_exit || wanted_instead(cluster, member.view).is_some()
+        let has_manual_change = member.host().is_some_and(|host| host.vitals.reverts.needs_restart());
+        (may_rewrite && has_other_options)
+            || has_manual_change
+            || would_exit
+            || wanted_instead(cluster, member.view).is_some()
     };
     survey.members.iter().filter(differs).map(|member| member.view.name.clone()).collect()
 }

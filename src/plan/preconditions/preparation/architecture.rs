@@ -5,12 +5,12 @@ use crate::facts::settings::{FileEdit, MAX_FILES, SettingsChange, SettingsFile};
 use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Knowledge;
 use crate::settings::Rewrite;
+use crate::settings::revert::ARCH_OPTION;
 use crate::units::Version;
 
 pub const ARCH_VARIABLE: &str = "ETCD_UNSUPPORTED_ARCH";
 
 /// The variable's name among a member's options.
-const OPTION: &str = "unsupported-arch";
 
 /// Returns the architecture, if `version` needs the variable on this host and a start with `facts` would not set it.
 pub fn missing_arch<'a>(
@@ -24,7 +24,7 @@ pub fn missing_arch<'a>(
     let is_unknown = facts.started_by_other && facts.environment_unread;
     // etcd reads it even when a config file hides all other variables.
     let sets_arch = |option: &OptionFact| {
-        option.name == OPTION && option.source == OptionSource::Environment && option.value == arch
+        option.name == ARCH_OPTION && option.source == OptionSource::Environment && option.value == arch
     };
     (!is_unknown && !facts.options.iter().any(sets_arch)).then_some(arch)
 }
@@ -44,7 +44,7 @@ pub fn with_variable(
     if change.files.len() < MAX_FILES {
         change.files.push(edit);
         rewrite.after.files.push(file);
-        let name = OPTION.to_owned();
+        let name = ARCH_OPTION.to_owned();
         let value = arch.to_owned();
         rewrite.after.options.push(OptionFact { name, value, source: OptionSource::Environment, effective: true });
     }
@@ -58,7 +58,7 @@ pub fn arch_override(member: &SurveyedMember<'_>, arch: &str) -> Option<(Setting
         return None;
     }
     // A wrong value may come from an environment file, which overrides any drop-in.
-    let is_set = super::settings::at_start(member.facts()?).options.iter().any(|set| set.name == OPTION);
+    let is_set = super::settings::at_start(member.facts()?).options.iter().any(|set| set.name == ARCH_OPTION);
     if is_set || !arch.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
         return None;
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use crate::diff::options;
 use crate::erased::{CollectMap as _, Order as _};
-use crate::facts::inventory::{EtcdFacts, HostFacts, MemberFacts, OptionSource};
+use crate::facts::inventory::{EtcdFacts, HostFacts, MemberFacts, MemberView, OptionSource};
 use crate::facts::settings::{FileEdit, KeptSettings, SettingsChange, SettingsFile};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::formats::options::Sources;
@@ -14,6 +14,7 @@ use crate::knowledge::{Check, ConfigRule, ConfigRuleKind, FlagState, Knowledge, 
 use crate::plan::base::findings::Findings;
 use crate::plan::base::transition::Transition;
 use crate::plan::rules::PlanRule;
+use crate::settings::revert::{Reverter, change_between};
 use crate::settings::{RequiredOptions, Rewrite, rewrite};
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::{MemberName, Problem, Sha256, Version, fix, quorate};
@@ -49,8 +50,25 @@ pub fn proposed(
     let stay_on = stay_on.filter(|option| !cluster.settings.contains_key(*option));
     set.extend(stay_on.map(|option| (option.to_owned(), "true".to_owned())));
     let wanted = RequiredOptions { set, declared: declared(cluster, &path.to, knowledge) };
-    let rewritten = rewrite(&at_start(facts), (running, &path.to), &wanted, knowledge);
+    let current = at_start(facts);
+    let mut rewritten = rewrite(&current, (running, &path.to), &wanted, knowledge);
+    if let Some(reverted) = reverted(cluster, member.view, knowledge) {
+        let both = rewrite(&reverted, (running, &path.to), &wanted, knowledge);
+        if let Ok(change) = change_between(&current, &both.after) {
+            rewritten = Rewrite { change, ..both };
+        }
+    }
     Some(super::architecture::with_variable(rewritten, member, &path.to, knowledge))
+}
+
+/// Returns the facts of the member's next start without its manual changes, if `apply` edits any. That comes before the
+/// rewrite for another version, because the earlier values have the names of the version that it runs.
+pub fn reverted(cluster: &Cluster, view: &MemberView, knowledge: &Knowledge) -> Option<MemberFacts> {
+    let host = view.host.known().filter(|host| host.vitals.reverts.edits_files())?;
+    let facts = host.member.as_ref()?;
+    let version = view.etcd.known().map(|etcd| &etcd.server_version).or(facts.binary.version.as_ref())?;
+    let reverter = Reverter { cluster, name: &view.name, host, version, knowledge };
+    Some(reverter.apply(&at_start(facts), &host.vitals.reverts))
 }
 
 /// Returns the declared options that version `to` recognizes. In a multi-version upgrade, the others are set on a later

@@ -203,7 +203,10 @@ impl Worker {
         if let Some((login, password)) = cluster.client.login.as_mut().zip(self.job.password.clone()) {
             login.password = Password::Inline(password);
         }
-        Session::private(cluster, &self.job.dir.join(STATE), self.job.modules_dir.as_deref())
+        let mut session = Session::private(cluster, &self.job.dir.join(STATE), self.job.modules_dir.as_deref())?;
+        // The clone has the options of the live members, whether or not the spec declares them.
+        session.drift.ignore.insert(crate::drift::Check::OptionsUnchanged.name().to_owned());
+        Ok(session)
     }
 
     fn open_locked(&self, cluster: &Cluster) -> Result<Session, SessionError> {

@@ -121,7 +121,7 @@ impl Observer<'_> {
         let found =
             Identification { record: Some(record), identity: IdentityVerdict::Own, data: DataVerdict::Kept, ..found };
         live.observation.inventory.identity = Some(Box::new(found));
-        self.mark_hosts(live, events).await;
+        self.mark_hosts(live, &[], events).await;
         Ok(accepted)
     }
 }

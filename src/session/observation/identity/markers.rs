@@ -106,17 +106,24 @@ impl Observer<'_> {
         self.change_markers(live, before, changes, events).await;
     }
 
-    /// For a command that holds the locks and starts no run.
-    pub(in crate::session) async fn mark_hosts(&self, live: &Live, events: Events<'_>) {
+    /// For a command that holds the locks and starts no run. A person has accepted the options in `released` as they are, so
+    /// they are no longer quorate's to remove.
+    pub(in crate::session) async fn mark_hosts(&self, live: &Live, released: &[&str], events: Events<'_>) {
         let inventory = &live.observation.inventory;
         let Some(record) = inventory.own_record() else { return };
-        let changes = current_markers(inventory, record, declared::on_hosts(inventory));
+        let mut declared = declared::on_hosts(inventory).to_vec();
+        for declaration in &mut declared {
+            if declaration.written_option().is_some_and(|name| released.contains(&name)) {
+                declaration.is_written = Some(false);
+            }
+        }
+        let changes = current_markers(inventory, record, &declared);
         self.change_markers(live, inventory, changes, events).await;
     }
 
     /// Only `apply` makes the cluster what its spec declares.
     fn declarations(&self, plan: &Plan, inventory: &Inventory, run: &str) -> Vec<Declaration> {
-        if !plan.kind.is_phase_of_apply() || plan.request.is_unattended {
+        if !(plan.kind.is_phase_of_apply() || plan.kind.creates_cluster()) || plan.request.is_unattended {
             return declared::on_hosts(inventory).to_vec();
         }
         let controller = controller();
@@ -127,7 +134,7 @@ impl Observer<'_> {
             controller: controller.host,
             dir: self.state.dir().display().to_string(),
         };
-        declared::after_run(self.cluster, inventory, &note)
+        declared::after_run(self.cluster, inventory, &note, &self.modules.knowledge)
     }
 
     /// Adds a warning if the plan reverts what another checkout has applied.

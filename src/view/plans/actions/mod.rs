@@ -4,6 +4,7 @@ pub(super) mod auth;
 pub(super) mod certificates;
 mod data;
 pub(super) mod followers;
+pub(super) mod host_repair;
 pub(super) mod keys;
 pub(super) mod member;
 pub(super) mod membership;
@@ -163,6 +164,7 @@ fn describe_cluster_op(plan: &Plan, operation: &ClusterOp) -> Description {
         ClusterOp::EditKubeadmConfig { changes } => {
             followers::kubeadm(changes).running_as("the update", "make the update")
         }
+        ClusterOp::RepairHost(repair) => host_repair::describe(repair).running_as("the repair", "make the repair"),
         ClusterOp::ReplaceTools { tools } => tools::describe(tools).running_as("the update", "make the update"),
         ClusterOp::RestoreKeys(restore) => keys::describe(restore).running_as("writing the keys", "write the keys"),
     }

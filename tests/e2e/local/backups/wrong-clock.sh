@@ -45,12 +45,12 @@ run_expect 0 quorate backup prune
 run_expect 0 quorate backup verify "$good"
 rm -r "${STORE:?}/$damaged"
 
-log "a damaged baseline is reported until apply accepts the members"
+log "a damaged baseline is reported until a person accepts the members"
 loses_baseline() {
   truncate -s "$1" "$SPEC/.quorate/as-left-prod.json"
   back_up >/dev/null
   drift_finds baseline-intact
-  run_expect 0 quorate apply -auto-approve
+  run_expect 0 quorate apply -refresh-only -auto-approve
   run_expect 0 quorate drift
 }
 loses_baseline 40

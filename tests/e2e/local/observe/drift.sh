@@ -81,7 +81,9 @@ by_hand() {
   assert_contains "$(finding_field options-unchanged declared)" "snapshot-count is not set, as of 20"
   assert_eq "$(finding_field options-unchanged found)" 'snapshot-count = "99999"' "the found value"
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
-  assert_contains "$OUT" "the startup options of m1 changed since they were last approved"
+  found options-unchanged=m1
+  run_expect 0 quorate apply -refresh-only -auto-approve -var release=3.2.32
+  assert_contains "$OUT" 'snapshot-count = "99999"'
   drift 0
 }
 found_alone() { quorate drift -json -var release=3.2.32 >"$WORK/OUT" || [[ $(json "$WORK/OUT" '.drift.findings | length') == 1 ]]; }

@@ -38,16 +38,20 @@ upgrade_under_writes() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 use_members_spec watchers 3.5.37 'verify = "hash"' 'settings = { snapshot-count = "20" }'
 run_expect 0 quorate apply -auto-approve
+ctl m1 user add fired:secret
 upgrade_under_writes 3.6.18
 
 log "rollback points, in a run that is killed and finished"
 lease=$(ctl m1 lease grant 600 | cut -d ' ' -f 2)
 ctl m1 put --lease "$lease" /leader today
+ctl m1 user delete fired
+ctl m1 user add hired:secret
 kill_at outcome replace-binary rollback -points
 run_expect 0 "$QUORATE" -chdir="$SPEC" rollback -auto-approve
 assert_contains "$OUT" "Bumped: revisions"
 assert_contains "$OUT" "Stays: leases, members, addresses, certificates, users, options, paths and tools"
 at_version 3.5.37
+for member in m1 m2 m3; do assert_output hired "the users on $member" ctl "$member" user list; done
 assert_output today "the lock" ctl m3 get /leader --print-value-only
 assert_contains "$(ctl m2 lease timetolive "$lease" --keys)" "attached keys([/leader])"
 must_reload "$seen" "before 25"

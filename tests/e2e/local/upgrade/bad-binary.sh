@@ -24,7 +24,7 @@ expect_rollback() {
   assert_eq "$("$SPEC/members/$first/etcd" --version | sed -n 1p)" "etcd Version: 3.1.20" "its binary"
   # The result is a healthy 3.1 cluster with no changes pending.
   assert_no_changes 3.1.20
-  # Drift cannot tell which options the run changed, until a no-op apply records a new baseline.
+  # The failed run is a finding until an apply has found nothing to do.
   run_expect 2 quorate drift -json -var release=3.1.20
   assert_eq "$(jq -r '.drift.findings[].check' <<<"$OUT")" run-finished "findings after a failed run"
   run_expect 0 quorate apply -auto-approve -var release=3.1.20

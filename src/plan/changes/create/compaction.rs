@@ -1,0 +1,37 @@
+//! The compaction of a member that quorate creates, where the spec does not declare it.
+
+use std::collections::BTreeMap;
+
+use crate::facts::inventory::Inventory;
+use crate::knowledge::Knowledge;
+use crate::site::CreateSpec;
+
+pub(crate) const RETENTION: &str = "auto-compaction-retention";
+pub(crate) const OPTIONS: [&str; 2] = [RETENTION, "auto-compaction-mode"];
+
+/// A bare number means hours in every version.
+pub(crate) const DEFAULT_RETENTION: &str = "1";
+
+/// Whether `settings` leaves compaction to quorate. A mode alone would give the default another meaning.
+pub(crate) fn is_undeclared(settings: &BTreeMap<String, String>) -> bool {
+    OPTIONS.iter().all(|option| !settings.contains_key(*option))
+}
+
+/// For a member of a new cluster. Without compaction, its database would grow until it rejects writes.
+pub(in crate::plan) fn set_default(spec: &mut CreateSpec, knowledge: &Knowledge) {
+    if is_undeclared(&spec.settings) && knowledge.has_flag(RETENTION, &spec.version) {
+        spec.settings.insert(RETENTION.to_owned(), DEFAULT_RETENTION.to_owned());
+    }
+}
+
+/// For a member of an existing cluster. Only the leader compacts, so all members must agree.
+pub(in crate::plan) fn set_as_in(spec: &mut CreateSpec, inventory: &Inventory, knowledge: &Knowledge) {
+    if !spec.runtime.is_managed() || !is_undeclared(&spec.settings) {
+        return;
+    }
+    let Some(model) = inventory.members.iter().find_map(|view| view.host.known()?.member.as_ref()) else {
+        return set_default(spec, knowledge);
+    };
+    let options = OPTIONS.iter().filter_map(|name| model.option(name));
+    spec.settings.extend(options.map(|option| (option.name.clone(), option.value.clone())));
+}

@@ -1,0 +1,55 @@
+//! Which manual changes of an adopted cluster a plan reverts.
+
+use super::causes::editable;
+use super::{Drifted, by_hand, shows};
+use crate::drift::Check;
+use crate::plan::tests::builders::*;
+use crate::spec::model::SettingsPolicy;
+
+/// Returns the arguments that the plan leaves each member with, or `None` if it restarts none.
+fn arguments_after(drifted: &Drifted) -> Option<Vec<String>> {
+    let (plan, _) = drifted.plan().unwrap();
+    let mut turns = plan.member_actions();
+    turns.next().map(|turn| turn.settings.as_ref().unwrap().args.clone())
+}
+
+fn with_fsync_off(situation: Situation) -> Drifted {
+    by_hand(situation, |it| it.started_with("--unsafe-no-fsync=true"))
+}
+
+#[test]
+fn an_option_that_was_added_is_removed_and_the_owners_stay() {
+    let arguments = arguments_after(&with_fsync_off(editable().started_with("--max-txn-ops=256"))).unwrap();
+    assert!(arguments.contains(&"--max-txn-ops=256".to_owned()), "{arguments:?}");
+    assert!(!arguments.iter().any(|argument| argument.contains("fsync")), "{arguments:?}");
+}
+
+#[test]
+fn without_rewrites_the_plan_shows_and_counts_the_change() {
+    let drifted = with_fsync_off(editable().declared(|cluster| cluster.rollout.settings = SettingsPolicy::Keep));
+    let (plan, _) = drifted.plan().unwrap();
+    let findings = drifted.findings(Check::OptionsUnchanged);
+    assert_eq!((findings.len(), plan.differences_left, plan.steps().count()), (3, 3, 0));
+    assert!(findings.iter().all(|finding| shows(&plan, finding)));
+}
+
+#[test]
+fn what_the_spec_ignores_is_not_reverted() {
+    let mut drifted = with_fsync_off(editable());
+    drifted.scenario.policy.ignore = [Check::OptionsUnchanged.name().to_owned()].into();
+    assert_eq!(arguments_after(&drifted), None);
+}
+
+#[test]
+fn an_address_that_was_added_by_hand_is_left_to_a_person() {
+    let drifted = by_hand(editable(), |it| it.started_with("--listen-metrics-urls=http://127.0.0.1:2381"));
+    assert_eq!(drifted.findings(Check::OptionsUnchanged).len(), 3);
+    assert_eq!(arguments_after(&drifted), None);
+}
+
+#[test]
+fn an_empty_value_removes_an_option_of_the_owner() {
+    let drifted = Drifted::from(editable().started_with("--max-txn-ops=256").setting("max-txn-ops", ""));
+    let arguments = arguments_after(&drifted).unwrap();
+    assert!(!arguments.iter().any(|argument| argument.contains("max-txn-ops")), "{arguments:?}");
+}
