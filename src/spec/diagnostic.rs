@@ -166,6 +166,8 @@ pub struct Report {
     summary: String,
     detail: String,
     site: Option<Site>,
+    /// Whether [`Reports::forget_rules_after`] must keep it.
+    is_pinned: bool,
 }
 
 impl Report {
@@ -235,7 +237,7 @@ impl Reports {
     ) -> Failed {
         let summary = abridged(&summary, MAX_MESSAGE_BYTES);
         let detail = abridged(&detail, MAX_MESSAGE_BYTES);
-        self.reports.push(Report { severity, rule, summary, detail, site });
+        self.reports.push(Report { severity, rule, summary, detail, site, is_pinned: false });
         Failed
     }
 
@@ -264,6 +266,16 @@ impl Reports {
     /// Discards the reports after `count`. Used by `try()` and `can()`.
     pub fn forget_after(&mut self, count: usize) {
         self.reports.truncate(count);
+    }
+
+    /// Discards the reports after `count` that have one of these rules, unless they are pinned.
+    pub fn forget_rules_after(&mut self, count: usize, rules: &[SpecRule]) {
+        let later = self.take_after(count);
+        self.reports.extend(later.into_iter().filter(|report| report.is_pinned || !rules.contains(&report.rule)));
+    }
+
+    pub fn pin_after(&mut self, count: usize) {
+        self.reports[count..].iter_mut().for_each(|report| report.is_pinned = true);
     }
 
     /// Removes and returns the reports after `count`, so that the caller can reword them.

@@ -8,6 +8,7 @@ use hcl_edit::structure::{Block, Structure};
 
 use super::blocks::for_each::{self, Repeated};
 use super::blocks::{self, DecodedCluster, MAX_CLUSTERS, output};
+use super::dynamic;
 use super::eval::{Each, site_of};
 use super::load::{Blocks, Names};
 use super::locals::{self, Node};
@@ -198,8 +199,10 @@ impl Call<'_> {
                 }
                 Structure::Block(inner) => {
                     let site = site_of(self.file, &inner.ident, self.site);
-                    let detail =
-                        format!("A module block takes only arguments. Write {} = {{ … }}", inner.ident.as_str());
+                    let detail = match inner.ident.as_str() {
+                        dynamic::KEYWORD => format!("A module block takes only arguments. {}", dynamic::WHERE_ALLOWED),
+                        name => format!("A module block takes only arguments. Write {name} = {{ … }}"),
+                    };
                     cx.reports.error(SpecRule::UnknownSetting, site, "Unsupported block type", detail);
                 }
             }

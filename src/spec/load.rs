@@ -14,7 +14,7 @@ use super::module_files::{self, Directory};
 use super::source::{self, Shown};
 use super::takes::OptionName;
 use super::variables::{self, Unset};
-use super::{blocks, parse};
+use super::{blocks, dynamic, parse};
 use crate::erased::{CollectMap as _, Order as _};
 use crate::spec::diagnostic::Reports;
 use crate::spec::eval::Cx;
@@ -333,6 +333,9 @@ impl<'a> Blocks<'a> {
 
 fn describe_unknown(name: &str) -> String {
     let shown = text::quoted(name);
+    if name == dynamic::KEYWORD {
+        return format!("{} To repeat a cluster or a module, set for_each in its block.", dynamic::WHERE_ALLOWED);
+    }
     if blocks::IN_CLUSTER.blocks.contains(&name) {
         return format!("A {shown} block must be inside a cluster block: cluster \"NAME\" {{ {name} … }}.");
     }

@@ -8,6 +8,7 @@ use hcl_edit::expr::{Expression, Traversal, TraversalOperator};
 use hcl_edit::structure::{Block, Structure};
 use hcl_edit::visit::{Visit, visit_traversal};
 
+use super::dynamic;
 use super::eval::site_of;
 use crate::erased::Order as _;
 use crate::spec::diagnostic::Failed;
@@ -104,7 +105,12 @@ fn collect<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> BTreeMap<String, 
                 Structure::Block(inner) => {
                     let site = site_of(*file, &inner.ident, outer);
                     let name = inner.ident.as_str();
-                    let detail = format!("Blocks are not allowed in locals. Use an argument instead: {name} = {{ … }}");
+                    let detail = match name {
+                        dynamic::KEYWORD => {
+                            "Blocks are not allowed in locals. Use a for expression instead.".to_owned()
+                        }
+                        _ => format!("Blocks are not allowed in locals. Use an argument instead: {name} = {{ … }}"),
+                    };
                     cx.reports.error(SpecRule::UnknownSetting, site, "Unsupported block type", detail);
                     // Suppress follow-on errors for references to it.
                     cx.reports.mark_unread(name);

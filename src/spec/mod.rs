@@ -7,8 +7,8 @@
 //! `source` reads a file, `scan` tokenizes it and rejects input that the parser cannot handle safely, and `parse`
 //! builds a syntax tree. `module_files` reads the modules, and `instance` evaluates each use of one.
 //! `variables` and `locals` resolve names, and `eval` and `functions` evaluate expressions as
-//! OpenTofu does. `blocks` decodes and validates each block through `section`, with one file per block type. `format`
-//! formats source text.
+//! OpenTofu does. `dynamic` expands dynamic blocks. `blocks` decodes and validates each block through `section`, with
+//! one file per block type. `format` formats source text.
 
 pub(crate) mod auth;
 mod azure;
@@ -17,6 +17,7 @@ pub(crate) mod capabilities;
 mod constant;
 mod decimal;
 mod diagnostic;
+mod dynamic;
 mod eval;
 mod format;
 mod functions;

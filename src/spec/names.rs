@@ -1,6 +1,6 @@
 //! Hints for unsupported arguments and blocks: what the user probably meant, and where it belongs.
 
-use super::blocks;
+use super::{blocks, dynamic};
 use crate::spec::eval::Cx;
 use crate::spec::section::Schema;
 use crate::spec::text;
@@ -60,6 +60,10 @@ const ARGUMENT_HINTS: [(&str, &[&str], &str); 6] = [
     ),
 ];
 
+/// The name of a `dynamic` block in messages.
+pub const DYNAMIC_BLOCK: &str = "dynamic block";
+const MOVE_INTO_CONTENT: &str = "If it belongs to the generated block, move it into content { … }.";
+
 /// Returns the known name that the user probably meant, or `None` if `name` is itself known.
 pub fn intended_name(name: &str, known: &[&'static str]) -> Option<&'static str> {
     if known.contains(&name) {
@@ -70,12 +74,26 @@ pub fn intended_name(name: &str, known: &[&'static str]) -> Option<&'static str>
     same.copied().or_else(|| text::did_you_mean(name, known.iter().copied()))
 }
 
-pub fn suggestion(name: &str, what: &str, known: &[&'static str], section: &str) -> String {
+fn suggestion(name: &str, what: &str, known: &[&'static str], section: &str) -> String {
     match intended_name(name, known) {
         Some(near) => format!("Did you mean {near}?"),
         None if known.is_empty() => format!("A {section} accepts no {what}."),
         None => format!("Valid {what} in a {section}: {}.", listed(known.iter().copied())),
     }
+}
+
+/// Returns the hint for an unsupported block in a section.
+pub fn unknown_block_hint(name: &str, known: &Schema, section: &str) -> String {
+    if known.attributes.contains(&name) {
+        return format!("{name} is an argument. Write {name} = …");
+    }
+    if section == DYNAMIC_BLOCK && intended_name(name, known.blocks).is_none() {
+        return MOVE_INTO_CONTENT.to_owned();
+    }
+    if let Some(keyword) = intended_name(name, &[dynamic::KEYWORD]) {
+        return format!("Did you mean {keyword}?");
+    }
+    suggestion(name, "nested blocks", known.blocks, section)
 }
 
 /// Returns the hint for an unsupported argument in a section.
@@ -85,6 +103,9 @@ pub fn unknown_argument_hint(name: &str, known: &Schema, section: &str, cx: &Cx)
     }
     if intended_name(name, known.attributes).is_some() {
         return suggestion(name, "arguments", known.attributes, section);
+    }
+    if section == DYNAMIC_BLOCK {
+        return MOVE_INTO_CONTENT.to_owned();
     }
     let entry = ARGUMENT_HINTS.iter().find(|(block, names, _)| *block == section && names.contains(&name));
     if let Some((_, _, hint)) = entry {

@@ -8,11 +8,12 @@ use hcl_edit::Span as _;
 use hcl_edit::expr::Expression;
 use hcl_edit::structure::{Block, Body, Structure};
 
+use super::dynamic;
 use super::eval::site_of;
 use super::mismatch::name_of;
-use super::names::{intended_name, suggestion, unknown_argument_hint};
+use super::names::{intended_name, unknown_argument_hint, unknown_block_hint};
 use crate::spec::diagnostic::{Failed, MAX_SHOWN};
-use crate::spec::eval::Cx;
+use crate::spec::eval::{Cx, EvalResult};
 use crate::spec::rule::SpecRule;
 use crate::spec::source::{FileId, Site};
 use crate::spec::text;
@@ -40,6 +41,7 @@ pub struct Section<'a> {
     what: &'a str,
     /// The block's header, where missing items are reported.
     pub site: Site,
+    allows_dynamic_blocks: bool,
 }
 
 /// The attributes and blocks that a section accepts.
@@ -63,7 +65,23 @@ impl<'a> Section<'a> {
         let fallback = cx.sources.whole(file);
         let ident = site_of(file, &block.ident, fallback);
         let end = block.labels.last().and_then(hcl_edit::Span::span).map_or(ident.end, |span| span.end);
-        Self { file, body: &block.body, known: EMPTY_SCHEMA, what, site: Site { end, ..ident } }
+        let site = cx.origins.generated_at(&block.body).unwrap_or(Site { end, ..ident });
+        Self { file, body: &block.body, known: EMPTY_SCHEMA, what, site, allows_dynamic_blocks: true }
+    }
+
+    pub fn body(&self) -> &'a Body {
+        self.body
+    }
+
+    #[must_use]
+    pub fn with_body(self, body: &'a Body) -> Self {
+        Self { body, ..self }
+    }
+
+    /// Makes [`Self::expect`] report `dynamic` blocks, in a section where nothing expands them.
+    #[must_use]
+    pub fn without_dynamic_blocks(self) -> Self {
+        Self { allows_dynamic_blocks: false, ..self }
     }
 
     /// Sets the section's schema.
@@ -95,7 +113,7 @@ impl<'a> Section<'a> {
                         // Its value may have errors too. A misspelled attribute is evaluated later, under its intended
                         // name.
                         if is_shown && intended_name(name, known.attributes).is_none() {
-                            let _ = cx.eval(self.file, &attribute.value);
+                            let _ = self.eval(&attribute.value, cx);
                         }
                         let hint =
                             if is_shown { unknown_argument_hint(name, known, self.what, cx) } else { String::new() };
@@ -107,26 +125,30 @@ impl<'a> Section<'a> {
                         );
                     }
                 }
-                Structure::Block(block) => {
-                    let name = block.ident.as_str();
-                    if !known.blocks.contains(&name) {
-                        let site = site_of(self.file, &block.ident, self.site);
-                        let hint = if !is_shown {
-                            String::new()
-                        } else if known.attributes.contains(&name) {
-                            format!("{name} is an argument. Write {name} = …")
-                        } else {
-                            suggestion(name, "nested blocks", known.blocks, self.what)
-                        };
-                        cx.reports.error(
-                            SpecRule::UnknownSetting,
-                            site,
-                            "Unsupported block type",
-                            format!("Blocks of type {} are not expected here. {hint}", text::quoted(name)),
-                        );
-                    }
-                }
+                Structure::Block(block) => self.expect_block(block, is_shown, cx),
             }
+        }
+    }
+
+    fn expect_block(&self, block: &Block, is_shown: bool, cx: &mut Cx) {
+        let keyword_site = site_of(self.file, &block.ident, self.site);
+        let (name, site) = match block.labels.as_slice() {
+            // Its type is checked once, at the `dynamic` block.
+            _ if cx.origins.generated_at(&block.body).is_some() => return,
+            _ if !block.has_ident(dynamic::KEYWORD) => (block.ident.as_str(), keyword_site),
+            _ if !self.allows_dynamic_blocks => {
+                let detail = format!("A {} cannot contain a dynamic block. {}", self.what, dynamic::WHERE_ALLOWED);
+                cx.reports.error(SpecRule::UnknownSetting, keyword_site, "Unsupported block type", detail);
+                return;
+            }
+            [block_type] => (block_type.as_str(), site_of(self.file, block_type, keyword_site)),
+            // The expansion reports the wrong number of labels.
+            _ => return,
+        };
+        if !self.known.blocks.contains(&name) {
+            let hint = if is_shown { unknown_block_hint(name, self.known, self.what) } else { String::new() };
+            let detail = format!("Blocks of type {} are not expected here. {hint}", text::quoted(name));
+            cx.reports.error(SpecRule::UnknownSetting, site, "Unsupported block type", detail);
         }
     }
 
@@ -180,7 +202,7 @@ impl<'a> Section<'a> {
             let written = block.ident.as_str();
             if written == name {
                 blocks.push(block);
-            } else if guesses < MAX_GUESSES && !self.known.blocks.contains(&written) {
+            } else if guesses < MAX_GUESSES && written != dynamic::KEYWORD && !self.known.blocks.contains(&written) {
                 guesses += 1;
                 blocks.extend((intended_name(written, self.known.blocks) == Some(name)).then_some(block));
             }
@@ -191,12 +213,38 @@ impl<'a> Section<'a> {
     /// Returns the single block called `name`, and reports any duplicates.
     pub fn block(&self, name: &str, cx: &mut Cx) -> Option<&'a Block> {
         let blocks = self.blocks(name);
-        for duplicate in blocks.iter().skip(1) {
-            let site = site_of(self.file, &duplicate.ident, self.site);
-            let detail = format!("A {} can have only one {name} block. Merge them.", self.what);
-            cx.reports.error(SpecRule::Duplicate, site, "Duplicate block", detail);
+        if blocks.len() > 1 {
+            self.report_duplicates(name, &blocks, cx);
         }
         blocks.first().copied()
+    }
+
+    fn report_duplicates(&self, name: &str, blocks: &[&Block], cx: &mut Cx) {
+        let rule = format!("A {} can have only one {name} block", self.what);
+        let written_at = |block: &Block| site_of(self.file, &block.ident, self.site);
+        let origins: Vec<(Site, bool)> = blocks
+            .iter()
+            .map(|block| match cx.origins.generated_at(&block.body) {
+                Some(site) => (site, true),
+                None => (written_at(block), false),
+            })
+            .collect();
+        let (first_site, is_first_generated) = origins[0];
+        // The blocks of one `dynamic` block are adjacent, and share its location.
+        for group in origins.chunk_by(|a, b| a == b) {
+            let (site, is_generated) = group[0];
+            let detail = if group.len() > 1 {
+                format!("{rule}, but this generates {}. Give for_each at most one element.", group.len())
+            } else if site == first_site {
+                continue;
+            } else if is_generated || is_first_generated {
+                let line = cx.sources.describe_line(self.file, first_site);
+                format!("{rule}, and there is one on {line}. Merge them, or use for_each to generate only one.")
+            } else {
+                format!("{rule}. Merge them.")
+            };
+            cx.reports.error(SpecRule::Duplicate, site, "Duplicate block", detail);
+        }
     }
 
     pub fn has(&self, name: &str) -> bool {
@@ -218,11 +266,24 @@ impl<'a> Section<'a> {
         self.expression(name).map_or(self.site, |expression| site_of(self.file, expression, self.site))
     }
 
+    /// Evaluates one of the section's expressions, with the iterators of the enclosing `dynamic` blocks in scope.
+    pub fn eval(&self, expression: &Expression, cx: &mut Cx) -> EvalResult {
+        match cx.origins.of(self.body).map(|origin| origin.iterators.clone()) {
+            Some(iterators) => cx.with_iterators(&iterators, |cx| cx.eval(self.file, expression)),
+            None => cx.eval(self.file, expression),
+        }
+    }
+
+    /// Returns whether an attribute is unset or null.
+    pub fn is_null(&self, name: &str, cx: &mut Cx) -> bool {
+        self.expression(name).is_none_or(|expression| self.eval(expression, cx) == Ok(Value::Null))
+    }
+
     /// Evaluates an attribute. Null is treated as unset.
     pub fn value(&self, name: &str, cx: &mut Cx) -> Option<Placed<Value>> {
         let expression = self.expression(name)?;
         let site = site_of(self.file, expression, self.site);
-        let value = cx.eval(self.file, expression).ok()?;
+        let value = self.eval(expression, cx).ok()?;
         (value != Value::Null).then_some(Placed { value, site })
     }
 
@@ -233,7 +294,7 @@ impl<'a> Section<'a> {
             cx.reports.missing(SpecRule::Missing, self.site, &[name], ("Missing required argument", detail));
             return;
         };
-        if cx.eval(self.file, expression) == Ok(Value::Null) {
+        if self.eval(expression, cx) == Ok(Value::Null) {
             let detail = format!("{name} is null, but a {} requires it. For example: {example}", self.what);
             cx.reports.error(SpecRule::Missing, self.site_of_attribute(name), "Required argument is null", detail);
         }
@@ -358,7 +419,7 @@ impl<'a> Section<'a> {
         let mut items: BTreeMap<String, Placed<Value>> = BTreeMap::new();
         if let Some(written) = self.literal_entries(name) {
             for (key, expression, site) in written {
-                let value = cx.eval(self.file, expression);
+                let value = self.eval(expression, cx);
                 items.extend(value.ok().map(|value| (key, Placed { value, site })));
             }
         } else {

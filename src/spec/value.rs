@@ -97,6 +97,18 @@ impl Value {
         }
     }
 
+    /// Returns the keys and values of a collection. A list has its indexes as keys, and a set its elements.
+    pub fn into_pairs(self) -> Option<Vec<(Self, Self)>> {
+        match self {
+            Self::List(items, _) => {
+                Some(items.into_iter().enumerate().map(|(at, item)| (Self::from_usize(at), item)).collect())
+            }
+            Self::Set(items) => Some(items.into_iter().map(|item| (item.clone(), item)).collect()),
+            Self::Map(items, _) => Some(items.into_iter().map(|(key, item)| (Self::String(key), item)).collect()),
+            _ => None,
+        }
+    }
+
     pub fn typing(&self) -> Typing {
         match self {
             Self::List(_, typing) | Self::Map(_, typing) => *typing,

@@ -9,6 +9,7 @@ use super::super::eval::Each;
 use super::super::section::check_characters;
 use super::for_each::{self, Repeated};
 use super::{client, lists, member};
+use crate::spec::dynamic;
 use crate::spec::eval::Cx;
 use crate::spec::model::Password;
 use crate::spec::rule::SpecRule;
@@ -81,7 +82,7 @@ fn read_named<T>(
         let Some(label) = section.name_label(block, kind, &format!("{kind} \"app\" {{ … }}"), cx) else { continue };
         let mut declare = |default_name: &str, cx: &mut Cx| {
             let site = section.site;
-            let body = read_body(&section, cx);
+            let body = dynamic::expanded(&section, cx, read_body);
             let body = (!member::is_absent(&section, cx)).then_some(body);
             let name = section.text("name", cx).map_or_else(|| default_name.to_owned(), |name| name.value);
             if name.is_empty() {
@@ -131,7 +132,9 @@ fn range(section: &Section, cx: &mut Cx) -> Option<KeyRange> {
     let values = names.map(|name| section.text(name, cx).map(|text| text.value.into_bytes()));
     let detail = match values {
         // The value is unknown, or has been reported.
-        _ if names.iter().zip(&values).any(|(name, value)| section.has(name) && value.is_none()) => return None,
+        _ if names.iter().zip(&values).any(|(name, value)| value.is_none() && !section.is_null(name, cx)) => {
+            return None;
+        }
         [Some(prefix), None, None, None] => return Some(KeyRange::prefix(&prefix)),
         [None, None, None, Some(key)] => return Some(KeyRange::from_key(&key)),
         [None, Some(key), _, None] if key.is_empty() => "key must not be empty. For all keys, use prefix = \"\".",

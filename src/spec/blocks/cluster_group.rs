@@ -10,6 +10,7 @@ use super::cluster::{self, DecodedCluster, SCHEMA};
 use super::for_each::{self, Repeated};
 use super::output::attributes;
 use crate::erased::CollectMap as _;
+use crate::spec::dynamic;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
 use crate::spec::section::Section;
@@ -55,7 +56,7 @@ pub fn read<'a>(file: FileId, block: &'a Block, tool: &ToolSettings, cx: &mut Cx
     let one = |default_name: Option<&str>, cx: &mut Cx| {
         cx.budget.add_cluster();
         let name = name(&section, default_name, cx);
-        cluster::read(section, name, tool, cx)
+        read_one(&section, name, tool, cx)
     };
     let (clusters, keys) = if section.has("for_each") {
         for_each::with(Each::Unknown, cx, |cx| section.expect(cx));
@@ -72,6 +73,17 @@ pub fn read<'a>(file: FileId, block: &'a Block, tool: &ToolSettings, cx: &mut Cx
     };
     let is_partial = clusters.iter().any(|one| one.name.is_none());
     Group { label, site: section.site, clusters, is_partial, keys }
+}
+
+fn read_one(section: &Section, name: Option<ClusterName>, tool: &ToolSettings, cx: &mut Cx) -> DecodedCluster {
+    let (decoded, are_blocks_known) = dynamic::with_certain_errors(cx, |cx| {
+        dynamic::expanded(section, cx, |section, cx| cluster::read(*section, name, tool, cx))
+    });
+    if are_blocks_known {
+        return decoded;
+    }
+    // Neither outputs nor the comparison with other clusters may rely on a part of the blocks.
+    DecodedCluster { cluster: None, taken: Vec::new(), ..decoded }
 }
 
 fn name(section: &Section, default: Option<&str>, cx: &mut Cx) -> Option<ClusterName> {

@@ -8,6 +8,8 @@ use crate::spec::section::Section;
 use crate::spec::value::Value;
 
 const EXPECTED: &str = "a map or a set of strings";
+/// What each element costs of the evaluation budget. A `dynamic` block can repeat a block that has `for_each`.
+const COST_PER_ELEMENT: u64 = 256;
 
 /// What a block declares.
 pub struct Repeated {
@@ -22,7 +24,7 @@ pub struct Repeated {
 pub fn elements(section: &Section, what: &Repeated, cx: &mut Cx) -> Option<Vec<(String, Value)>> {
     let Repeated { plural, example, max } = what;
     let site = section.site_of_attribute("for_each");
-    let value = cx.eval(section.file, section.expression("for_each")?).ok()?;
+    let value = section.eval(section.expression("for_each")?, cx).ok()?;
     let mut invalid = |detail: String| cx.reports.error(SpecRule::Type, site, "Invalid for_each argument", detail);
     let elements: Option<Vec<(String, Value)>> = match &value {
         Value::Map(items, _) => Some(items.iter().map(|(key, value)| (key.clone(), value.clone())).collect()),
@@ -52,7 +54,7 @@ pub fn elements(section: &Section, what: &Repeated, cx: &mut Cx) -> Option<Vec<(
             wrong_type(site, "for_each", EXPECTED, &value, cx);
             None
         }
-        elements => elements,
+        Some(elements) => cx.spend(site, COST_PER_ELEMENT * elements.len() as u64).ok().map(|()| elements),
     }
 }
 

@@ -12,12 +12,12 @@ use super::address::{self, EndpointUrl};
 use super::connection::{self, ConnectionConfig};
 use super::for_each::{self, Repeated};
 use super::{container, paths, runtime};
+use crate::spec::dynamic;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
 use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::source::{FileId, Site};
 use crate::spec::text;
-use crate::spec::value::Value;
 use crate::units::MemberName;
 
 pub const SCHEMA: Schema = Schema {
@@ -127,15 +127,15 @@ fn member(
     let unit = runtime::unit(section, cx);
     let container = container::plain_name(section, "container", cx);
     let is_absent = is_absent(section, cx);
-    let connection = match section.block("connection", cx) {
+    let connection = dynamic::expanded(section, cx, |section, cx| match section.block("connection", cx) {
         Some(block) => connection::read(section.file, block, cx).merged_over(base),
         None => base.clone(),
-    };
+    });
     let name = name?;
     let address = address?;
     let mut endpoint = |attribute: &str, url: &Option<Placed<EndpointUrl>>, port| match url {
         Some(url) => (url.value.endpoint.clone(), url.site),
-        None if is_null(section, attribute, cx) => (address::with_port(&address.value, port), address.site),
+        None if section.is_null(attribute, cx) => (address::with_port(&address.value, port), address.site),
         // The declared URL is invalid, so use a unique placeholder that cannot conflict with another member.
         None => (format!("{attribute} of {}", name.value), address.site),
     };
@@ -208,11 +208,6 @@ fn name(section: &Section, default: &str, cx: &mut Cx) -> Option<Placed<MemberNa
             None
         }
     }
-}
-
-/// Returns whether an attribute is unset or null.
-fn is_null(section: &Section, name: &str, cx: &mut Cx) -> bool {
-    section.expression(name).is_none_or(|expression| cx.eval(section.file, expression) == Ok(Value::Null))
 }
 
 /// A URL without a host, such as `https://:2379`, has `default_host`.

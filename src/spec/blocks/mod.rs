@@ -45,6 +45,22 @@ const CLUSTER_BLOCKS: [(&str, &Schema); 11] = [
     ("cluster \"NAME\"", &cluster::SCHEMA),
 ];
 
+/// The blocks inside a cluster that require a label, each with an example.
+const LABELED_BLOCKS: [(&str, &str); 7] = [
+    ("member", "m1"),
+    ("connection", "ssh"),
+    ("runtime", "systemd"),
+    ("hook", "before_stop"),
+    ("user", "app"),
+    ("role", "app"),
+    ("permission", "read"),
+];
+
+/// Returns a valid label for a block inside a cluster, or `None` if it needs none.
+pub fn example_label(block_type: &str) -> Option<&'static str> {
+    LABELED_BLOCKS.iter().find(|(labeled, _)| *labeled == block_type).map(|(_, example)| *example)
+}
+
 /// Attributes whose meaning differs from block to block.
 const AMBIGUOUS_ATTRIBUTES: [&str; 18] = [
     "address", "ca", "cert", "dir", "enabled", "endpoint", "host", "keep", "key", "name", "password", "port", "region",

@@ -42,7 +42,7 @@ pub fn read(blocks: &[(FileId, &Block)], cx: &mut Cx) -> ToolSettings {
                 "The quorate block takes no labels: quorate { … }.",
             );
         }
-        section.expect(cx);
+        section.without_dynamic_blocks().expect(cx);
         if let Some(Placed { value, site }) = section.text("required_version", cx) {
             check_version(&value, site, env!("CARGO_PKG_VERSION"), cx);
         }

@@ -18,8 +18,10 @@ use std::path::Path;
 pub use budget::{Budget, MAX_WEIGHT};
 use hcl_edit::expr::{Array, Expression, ForExpr, FuncCall, Object, ObjectKey};
 use hcl_edit::{Formatted, Span};
-pub use scope::{Each, Scope};
+pub use scope::{Each, Iterators, Scope};
+pub use traverse::RELEASE_NAMES;
 
+use super::dynamic::Origins;
 use super::functions::{self, Arguments};
 use super::load::Names;
 use super::shared::Summary;
@@ -54,6 +56,9 @@ pub struct Cx<'a> {
     /// Whether unset variables are treated as unknown instead of as errors.
     pub unset_is_unknown: bool,
     pub budget: Budget,
+    pub origins: Origins,
+    /// Whether a `dynamic` block of the current cluster has an error or depends on an unset variable.
+    pub has_unknown_blocks: bool,
     /// The number of enclosing calls of `templatefile`.
     templates: usize,
 }
@@ -71,6 +76,8 @@ impl<'a> Cx<'a> {
             names: Names::default(),
             unset_is_unknown: false,
             budget: Budget::new(sources.texts().map(str::len).sum()),
+            origins: Origins::default(),
+            has_unknown_blocks: false,
             templates: 0,
         }
     }
@@ -79,6 +86,20 @@ impl<'a> Cx<'a> {
     pub fn eval(&mut self, file: FileId, expression: &Expression) -> EvalResult {
         let whole = self.sources.whole(file);
         Evaluator { cx: self, file, outer: whole, splats: 0 }.eval(expression)
+    }
+
+    /// Reports the unknown names in an expression, without evaluating it.
+    pub fn check_names(&mut self, file: FileId, expression: &Expression) {
+        let whole = self.sources.whole(file);
+        let _ = Evaluator { cx: self, file, outer: whole, splats: 0 }.check_names(expression);
+    }
+
+    /// Runs `work` with these iterators in scope, instead of the current ones.
+    pub fn with_iterators<T>(&mut self, iterators: &Iterators, work: impl FnOnce(&mut Self) -> T) -> T {
+        let outer = std::mem::replace(&mut self.scope.iterators, iterators.clone());
+        let result = work(self);
+        self.scope.iterators = outer;
+        result
     }
 }
 
@@ -411,16 +432,9 @@ impl Evaluator<'_, '_> {
     /// Returns the keys and values that `for` iterates over.
     fn pairs_of(&mut self, site: Site, collection: Value) -> Result<Vec<(Value, Value)>, Failed> {
         let shown = collection.describe();
-        match collection.unmark_outer().0 {
-            Value::List(items, _) => {
-                Ok(items.into_iter().enumerate().map(|(at, item)| (Value::from_usize(at), item)).collect())
-            }
-            Value::Set(items) => Ok(items.into_iter().map(|item| (item.clone(), item)).collect()),
-            Value::Map(items, _) => Ok(items.into_iter().map(|(key, item)| (Value::String(key), item)).collect()),
-            _ => {
-                let detail = format!("\"for\" requires a list, set or map, but got {shown}.");
-                Err(self.error(SpecRule::Type, site, "Iteration over non-iterable value", detail))
-            }
-        }
+        collection.unmark_outer().0.into_pairs().ok_or_else(|| {
+            let detail = format!("\"for\" requires a list, set or map, but got {shown}.");
+            self.error(SpecRule::Type, site, "Iteration over non-iterable value", detail)
+        })
     }
 }

@@ -1,6 +1,7 @@
 //! The names that are in scope for an expression.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use hcl_edit::Ident;
 
@@ -17,6 +18,39 @@ pub enum Each {
     Unknown,
 }
 
+/// The iterators of the enclosing `dynamic` blocks, outermost first.
+#[derive(Debug, Clone, Default)]
+pub struct Iterators(Vec<Rc<BlockIterator>>);
+
+#[derive(Debug)]
+struct BlockIterator {
+    name: String,
+    /// `None` if `for_each` failed to evaluate, so references to the iterator fail without another error.
+    value: Option<Value>,
+}
+
+impl Iterators {
+    /// Returns these iterators and one more, which hides any other of its name.
+    #[must_use]
+    pub fn with(&self, name: &str, value: Option<Value>) -> Self {
+        let mut all = self.0.clone();
+        all.push(Rc::new(BlockIterator { name: name.to_owned(), value }));
+        Self(all)
+    }
+
+    pub fn innermost_name(&self) -> Option<&str> {
+        self.0.last().map(|iterator| iterator.name.as_str())
+    }
+
+    pub fn is_unknown(&self, name: &str) -> bool {
+        self.find(name).is_some_and(|iterator| iterator.value.is_none())
+    }
+
+    fn find(&self, name: &str) -> Option<&BlockIterator> {
+        self.0.iter().rev().find(|iterator| iterator.name == name).map(Rc::as_ref)
+    }
+}
+
 /// `var`, `local`, `module`, `cluster`, `each`, `path`, and the names temporarily bound by `for` or by a block.
 #[derive(Debug, Default)]
 pub struct Scope {
@@ -28,6 +62,7 @@ pub struct Scope {
     /// The attributes of each `cluster` block by its label. Only outputs can refer to them.
     pub clusters: Option<BTreeMap<String, Option<Value>>>,
     pub each: Option<Each>,
+    pub iterators: Iterators,
     /// The directory of the spec or module, which is the value of `path.module`.
     pub module_path: String,
     /// The variables that `templatefile` has passed.
@@ -59,10 +94,14 @@ impl Scope {
 
     pub fn lookup(&self, name: &str) -> Option<&Value> {
         let innermost = self.bound.iter().rev().find(|(bound, _)| bound == name);
-        innermost.map(|(_, value)| value).or_else(|| self.template_variables.get(name))
+        innermost
+            .map(|(_, value)| value)
+            .or_else(|| self.iterators.find(name)?.value.as_ref())
+            .or_else(|| self.template_variables.get(name))
     }
 
     pub fn bound_names(&self) -> impl Iterator<Item = &str> {
-        self.bound.iter().map(|(name, _)| name.as_str())
+        let iterators = self.iterators.0.iter().map(|iterator| iterator.name.as_str());
+        self.bound.iter().map(|(name, _)| name.as_str()).chain(iterators)
     }
 }

@@ -24,7 +24,7 @@ const KEYWORDS: [&str; 3] = ["true", "false", "null"];
 /// YAML's boolean keywords and their HCL equivalents.
 const YAML_BOOLS: [(&str, &str); 4] = [("yes", "true"), ("no", "false"), ("on", "true"), ("off", "false")];
 /// The names that are available only in a release URL.
-const RELEASE_NAMES: [&str; 3] = ["version", "os", "arch"];
+pub const RELEASE_NAMES: [&str; 3] = ["version", "os", "arch"];
 
 /// Root names that Terraform users may try, with hints.
 const TERRAFORM_ROOTS: [(&str, &str); 6] = [
@@ -41,6 +41,9 @@ impl Evaluator<'_, '_> {
     pub(super) fn bare_name(&mut self, name: &str) -> EvalResult {
         if let Some(value) = self.cx.scope.lookup(name) {
             return Ok(value.clone());
+        }
+        if self.cx.scope.iterators.is_unknown(name) {
+            return Err(Failed);
         }
         let site = self.outer;
         if self.is_root(name) {
@@ -75,6 +78,8 @@ impl Evaluator<'_, '_> {
             ));
         } else if let Some(root) = self.intended_root(&lower, whole) {
             detail.push_str(&format!(" Did you mean {root}{}?", whole.strip_prefix(name).unwrap_or_default()));
+        } else if let Some(hint) = self.iterator_hint(name, whole) {
+            detail.push_str(&hint);
         } else if let Some((_, hint)) = TERRAFORM_ROOTS.iter().find(|(root, _)| *root == name && whole != name) {
             detail.push_str(&format!(" {hint}"));
         } else if text::is_unquoted(whole) && whole.starts_with(name) && !self.is_in_template() {
@@ -120,6 +125,19 @@ impl Evaluator<'_, '_> {
         ROOTS.iter().filter(near).find(is_declared).copied()
     }
 
+    /// Returns a hint if an unknown name is used like the iterator of a `dynamic` block, as in `item.value`.
+    fn iterator_hint(&self, name: &str, whole: &str) -> Option<String> {
+        let rest = whole.strip_prefix(name)?;
+        if !matches!(rest.split(['.', '[']).nth(1), Some("key" | "value")) {
+            return None;
+        }
+        let scope = &self.cx.scope;
+        Some(match text::did_you_mean(name, scope.bound_names()).or(scope.iterators.innermost_name()) {
+            Some(intended) => format!(" Did you mean {intended}{rest}?"),
+            None => " The iterator of a dynamic block is available only in its labels and content.".to_owned(),
+        })
+    }
+
     pub(super) fn traversal(&mut self, traversal: &Traversal) -> EvalResult {
         let operators: Vec<&Decorated<TraversalOperator>> = traversal.operators.iter().collect();
         let (value, rest) = match &traversal.expr {
@@ -139,6 +157,9 @@ impl Evaluator<'_, '_> {
         root_site: Site,
         operators: &'o [&'o Decorated<TraversalOperator>],
     ) -> Result<(Value, &'o [&'o Decorated<TraversalOperator>]), Failed> {
+        if self.cx.scope.iterators.is_unknown(root) {
+            return Err(Failed);
+        }
         if !self.is_root(root) {
             return Err(self.unknown_name(root_site, root));
         }
@@ -236,6 +257,10 @@ impl Evaluator<'_, '_> {
                 "Invalid \"each\" attribute",
                 "Use each.key or each.value.",
             )),
+            (None, _) if let Some(iterator) = self.cx.scope.iterators.innermost_name() => {
+                let detail = format!("A dynamic block does not set each. Use {iterator}.key or {iterator}.value.");
+                Err(self.error(SpecRule::UnknownName, site, "Reference to \"each\" in a dynamic block", detail))
+            }
             // The key may be in source that could not be parsed.
             (None, _) => Err(self.cx.reports.missing(
                 SpecRule::UnknownName,

@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use super::super::{format, read_pipe, scan};
-use super::{Fixture, setting};
+use super::{Fixture, cluster_with, setting};
 
 /// Far longer than any of these tests takes, and far shorter than a runaway evaluation would.
 const TIME_LIMIT: Duration = Duration::from_secs(20);
@@ -97,6 +97,30 @@ fn value_size_is_limited() {
         "length(replace(join(\"\", [for x in range(1000) : \"aaaaaaaaaaaaaaaaaaaa\"]), \"a\", join(\"\", [for x in range(1000) : \"bbbbbbbb\"])))",
     );
     assert_eq!(summaries(&replaced), ["replace() failed"]);
+}
+
+#[test]
+fn generated_blocks_are_limited() {
+    let dynamic = |block_type: &str, for_each: &str, content: &str| {
+        format!(
+            "dynamic \"{block_type}\" {{\nfor_each = {for_each}\nlabels = [\"x${{{block_type}.key}}\"]\n\
+             content {{\n{content}\n}}\n}}\n"
+        )
+    };
+    let members = dynamic("member", "range(100)", "address = \"h${member.key}\"");
+    assert_eq!(summaries(&cluster_with(&members)), ["Too many members"]);
+
+    let users = |for_each| cluster_with(&format!("auth {{\n{}}}", dynamic("user", for_each, "")));
+    assert_eq!(users("setproduct(range(100), range(100))").cluster().auth.unwrap().users.len(), 10_000);
+    assert_eq!(summaries(&users("setproduct(range(101), range(100))")), ["Too many blocks"]);
+
+    let nested = (0..20).fold(String::new(), |content, _| dynamic("role", "range(10)", &content));
+    let with_for_each = dynamic("role", "range(1000)", "for_each = local.names\nname = \"${role.key}-${each.key}\"");
+    for roles in [nested, with_for_each] {
+        let fixture =
+            cluster_with(&format!("auth {{\n{roles}}}")).file("locals.hcl", "locals { names = toset(range(1000)) }\n");
+        assert!(summaries(&fixture).contains(&"Evaluation limit exceeded".to_owned()));
+    }
 }
 
 #[test]

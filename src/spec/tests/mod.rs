@@ -3,6 +3,7 @@
 mod accepted;
 mod arbitrary;
 mod backups;
+mod dynamic;
 mod expressions;
 mod fleets;
 mod formatting;

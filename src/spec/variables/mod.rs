@@ -75,7 +75,9 @@ pub fn declarations<'a>(blocks: &[(FileId, &'a Block)], cx: &mut Cx) -> Vec<Decl
     let mut found = Vec::new();
     let mut sites = BTreeMap::new();
     for (file, block) in blocks {
-        let section = Section::from_block(*file, block, "variable block", cx).checked_against(&SCHEMA, cx);
+        let section = Section::from_block(*file, block, "variable block", cx)
+            .without_dynamic_blocks()
+            .checked_against(&SCHEMA, cx);
         let Some(name) = section.name_label(block, "Variable", "variable \"name\" { … }", cx) else { continue };
         if Ident::try_new(name).is_err() || name.contains(text::is_unsafe_char) {
             let detail = format!(
