@@ -31,6 +31,17 @@ SPEC=$WORK/terraform-output run_expect 0 quorate cert init
 SPEC=$WORK/terraform-output assert_output https://10.0.0.11:2379,https://10.0.0.12:2379,https://10.0.0.13:2379 "the endpoints" \
   quorate output -raw endpoints
 
+log "one module for a cluster with certificates and one without"
+cp -r "$REPO/examples/environments" "$WORK/"
+SPEC=$WORK/environments
+run_expect 0 quorate cert init
+run_expect 0 quorate fmt -check -recursive
+assert_eq "$(quorate output -raw staging)" http://10.0.1.11:2379,http://10.0.1.12:2379,http://10.0.1.13:2379
+assert_eq "$(quorate output -raw production)" https://10.0.2.11:2379,https://10.0.2.12:2379,https://10.0.2.13:2379
+sed -i 's/var\.ca\[\*\]/null/' "$SPEC/modules/etcd/main.hcl"
+run_expect 1 quorate validate
+assert_contains "$ERR" "for_each is null"
+
 log "a cluster from a module and a spreadsheet"
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32
 SPEC=$WORK/spec
