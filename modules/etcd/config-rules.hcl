@@ -1,4 +1,5 @@
-# What each version requires of a member's configuration, apart from option names (see flags/).
+# What each version requires of a member's configuration, apart from option names (see flags/) and the rules that relate
+# the entries of a list or several options to each other (see value-rules.hcl).
 
 config_rule "listen-urls-are-ips" {
   in      = "3.2+"

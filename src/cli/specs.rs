@@ -39,11 +39,11 @@ fn invalid_settings(settings: &BTreeMap<String, String>, version: &Version) -> V
     let slips = crate::plan::invalid_settings(settings, version, known).into_iter();
     // An option that no known version has may belong to a custom build. The planner checks whether the members have it.
     let slips = slips.filter(|slip| known.flag(&slip.option).is_some());
-    let as_unfit = |InvalidSetting { option, must, fix, .. }: InvalidSetting| {
+    let as_unfit = |InvalidSetting { option, must, fix, assumes_default, .. }: InvalidSetting| {
         let is_value = known.has_flag(&option, version);
         let detail = if is_value { format!("{must} {fix}") } else { format!("{must}, so {fix}.") };
         let is_obsolete = settings.get(&option).is_some_and(|value| is_obsolete(&option, value, version, known));
-        UnfitSetting { option, is_value, is_obsolete, detail }
+        UnfitSetting { option, is_value, is_obsolete, assumes_default, detail }
     };
     slips.map(as_unfit).collect()
 }

@@ -13,6 +13,9 @@ pub(crate) const QUOTA_OPTION: &str = "quota-backend-bytes";
 /// A database at this percentage of its quota is too close to a NOSPACE alarm.
 pub(crate) const QUOTA_SHARE_PERCENT: u64 = 95;
 
+/// The default of `max-request-bytes`.
+const LARGEST_REQUEST: Bytes = Bytes(1536 * 1024);
+
 /// The space that must remain free on a file system.
 pub(crate) const DISK_HEADROOM: Bytes = Bytes::mebi(64);
 
@@ -24,12 +27,20 @@ pub(crate) fn has_room(size: Bytes, quota: Bytes) -> bool {
     size.0 / QUOTA_SHARE_PERCENT < quota.0 / 100
 }
 
+/// Returns whether even the largest request leaves room. etcd raises NOSPACE for a write that would exceed the quota, so
+/// only then can a database of this size not be the reason for an alarm.
+pub(crate) fn has_room_for_any_write(size: Bytes, quota: Bytes) -> bool {
+    has_room(Bytes(size.0.saturating_add(LARGEST_REQUEST.0)), quota)
+}
+
 pub(crate) fn configured_quota(facts: &MemberFacts) -> Option<&str> {
     facts.option(QUOTA_OPTION).map(|option| option.value.as_str())
 }
 
 /// Returns `None` if there is no quota: a negative value disables it, and versions before 3.0 have no database.
 pub(crate) fn effective_quota(value: Option<&str>, version: &Version, knowledge: &Knowledge) -> Option<Bytes> {
+    // An empty value counts as unset.
+    let value = value.filter(|value| !value.is_empty());
     knowledge.flag(QUOTA_OPTION)?.effective(value, version)?.trim().parse().ok().map(Bytes)
 }
 

@@ -1,5 +1,7 @@
 //! What each version requires of a member's configuration, apart from option names.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 
 use super::block::Reader;
@@ -16,6 +18,39 @@ pub struct ConfigRule {
     pub rule: ConfigRuleKind,
     pub effect: Effect,
     pub looks_at: LooksAt,
+    /// The rule applies only if one of these options has its value. If there are none, it always applies.
+    pub when: BTreeMap<String, Condition>,
+}
+
+/// What an option must be for a rule to apply.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(from = "String")]
+pub enum Condition {
+    /// `"*"`: any value that is not empty.
+    IsSet,
+    /// `"true"`, in any of Go's spellings.
+    IsOn,
+    Is(String),
+}
+
+impl From<String> for Condition {
+    fn from(value: String) -> Self {
+        match value.as_str() {
+            "*" => Self::IsSet,
+            "true" => Self::IsOn,
+            _ => Self::Is(value),
+        }
+    }
+}
+
+impl Condition {
+    pub fn is_met_by(&self, value: &str) -> bool {
+        match self {
+            Self::IsSet => !value.is_empty(),
+            Self::IsOn => ["1", "t", "T", "true", "True", "TRUE"].contains(&value),
+            Self::Is(expected) => value == expected,
+        }
+    }
 }
 
 /// The configuration sources in which etcd enforces a rule. A member with a config file ignores all other sources, and
@@ -26,6 +61,17 @@ pub enum LooksAt {
     #[default]
     Everything,
     ArgumentsAndEnvironment,
+    ConfigFile,
+}
+
+impl LooksAt {
+    pub fn covers(self, has_config_file: bool) -> bool {
+        match self {
+            Self::Everything => true,
+            Self::ArgumentsAndEnvironment => !has_config_file,
+            Self::ConfigFile => has_config_file,
+        }
+    }
 }
 
 /// What etcd does if the rule is violated.
@@ -36,6 +82,8 @@ pub enum Effect {
     Exits,
     /// etcd starts, but peers or clients cannot connect to it.
     RefusesConnections,
+    /// etcd starts, but the first write raises an alarm.
+    RejectsWrites,
     /// etcd starts, but uses a value other than the configured one.
     TakesAnother,
     /// etcd starts and logs a warning.
@@ -85,10 +133,28 @@ pub enum ConfigRuleKind {
     },
     /// If `option` is set, `needs` must be set too.
     Needs { option: String, needs: String },
+    /// If `option` is a number above zero, `needs` must be set too.
+    NumberNeeds { option: String, needs: String },
+    /// If one of `switches` is on, one of `needs` must be on too. Each is a boolean option or a feature gate.
+    SwitchNeeds { switches: Vec<String>, needs: Vec<String> },
+    /// The option must not be set.
+    Unset { option: String },
+    /// Every entry of this list option must be one of `entries`.
+    EntriesKnown { option: String, entries: Vec<String> },
+    /// If this list option is set, it must have at least one of `entries`.
+    HasOneOf { option: String, entries: Vec<String> },
+    /// If this list option is set, it must begin with one of `entries`.
+    BeginsWith { option: String, entries: Vec<String> },
+    /// If this list option has `entry`, it must have no other.
+    OnlyEntry { option: String, entry: String },
+    /// This list option must name exactly one file. `streams` are the entries that are not files.
+    OneFile { option: String, streams: Vec<String> },
     /// At most one of these options may be set.
     AtMostOneOf { options: Vec<String> },
     /// `option` must not exceed `limit`.
     AtMost { option: String, limit: u64 },
+    /// If `option` is above zero, it must be above `limit`.
+    Above { option: String, limit: u64 },
     /// These options must be greater than zero if they are set.
     AboveZero { options: Vec<String> },
     /// The election timeout must be at least `heartbeats` heartbeat intervals, and at most `at_most`.
@@ -139,12 +205,24 @@ impl ConfigRule {
         let versions = reader.required("in")?;
         let effect = reader.required("effect")?;
         let looks_at = reader.optional("looks_at")?.unwrap_or_default();
+        let when = reader.optional("when")?.unwrap_or_default();
         let rule = reader.rest()?;
-        Ok(Self { fact, versions, rule, effect, looks_at })
+        Ok(Self { fact, versions, rule, effect, looks_at, when })
+    }
+
+    /// Returns whether the rule's condition is met by the options that `value` returns.
+    pub fn applies<'v>(&self, value: impl Fn(&str) -> Option<&'v str>) -> bool {
+        let mut conditions = self.when.iter();
+        self.when.is_empty()
+            || conditions.any(|(option, condition)| value(option).is_some_and(|value| condition.is_met_by(value)))
     }
 
     /// Returns the options that the rule refers to, so that the loader can check that they exist.
     pub(super) fn referenced_options(&self) -> Vec<&str> {
+        self.when.keys().map(String::as_str).chain(self.checked_options()).collect()
+    }
+
+    fn checked_options(&self) -> Vec<&str> {
         match &self.rule {
             ConfigRuleKind::UrlHostsAreIps { options }
             | ConfigRuleKind::UrlsHaveHosts { options }
@@ -154,8 +232,21 @@ impl ConfigRule {
             | ConfigRuleKind::ValueOneOf { option, .. }
             | ConfigRuleKind::NumberOrDuration { option, .. }
             | ConfigRuleKind::OffInConfigFile { option }
+            | ConfigRuleKind::Unset { option }
+            | ConfigRuleKind::EntriesKnown { option, .. }
+            | ConfigRuleKind::HasOneOf { option, .. }
+            | ConfigRuleKind::BeginsWith { option, .. }
+            | ConfigRuleKind::OnlyEntry { option, .. }
+            | ConfigRuleKind::OneFile { option, .. }
+            | ConfigRuleKind::Above { option, .. }
             | ConfigRuleKind::AtMost { option, .. } => vec![option],
-            ConfigRuleKind::Needs { option, needs } => vec![option, needs],
+            ConfigRuleKind::Needs { option, needs } | ConfigRuleKind::NumberNeeds { option, needs } => {
+                vec![option, needs]
+            }
+            ConfigRuleKind::SwitchNeeds { switches, needs } => {
+                let is_gate = |name: &str| name.starts_with(char::is_uppercase);
+                switches.iter().chain(needs).map(String::as_str).filter(|name| !is_gate(name)).collect()
+            }
             ConfigRuleKind::PeerCertificatesNameHosts { unless } => vec![unless],
             ConfigRuleKind::SetInOnePlace {}
             | ConfigRuleKind::ConfigKeyType { .. }

@@ -34,6 +34,8 @@ mod versions;
 mod tests;
 
 #[cfg(test)]
+pub use config::LooksAt;
+#[cfg(test)]
 pub use fact::Source;
 #[cfg(test)]
 pub use log::LogMoment;
@@ -42,7 +44,7 @@ pub use rung::OldBinary;
 use std::path::Path;
 
 pub use backup::{BackupRule, KeySpace, RestoreMeans, RestoreRule};
-pub use config::{ConfigRule, ConfigRuleKind, Effect, LooksAt, YamlType};
+pub use config::{Condition, ConfigRule, ConfigRuleKind, Effect, YamlType};
 pub use error::KnowledgeError;
 pub use explain::{Explanation, FactKind};
 pub use fact::Fact;

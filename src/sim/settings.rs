@@ -115,6 +115,11 @@ pub fn draw(seed: u64, releases: &[Release]) -> String {
             }
         }
     }
+    // etcd does not start with the one and without the other.
+    let checkpoint = "--experimental-enable-lease-checkpoint=true\n";
+    if text.contains("--experimental-enable-lease-checkpoint-persist") && !text.contains(checkpoint) {
+        text.push_str(checkpoint);
+    }
     text
 }
 
@@ -124,6 +129,10 @@ pub fn draw_for_downgrade(seed: u64, releases: &[Release]) -> String {
     let [lowest, .., highest] = releases else { return String::new() };
     let newer = KNOWLEDGE.flags().iter().filter(|flag| flag.versions.contains(&lowest.version)).filter_map(|flag| {
         let (name, value) = match flag.replacement.as_ref()? {
+            // etcd does not start with this gate alone.
+            Replacement::FeatureGate { gate } if gate == "LeaseCheckpointPersist" => {
+                (FEATURE_GATES, format!("LeaseCheckpoint=true,{gate}=true"))
+            }
             Replacement::FeatureGate { gate } => (FEATURE_GATES, format!("{gate}=true")),
             Replacement::Renamed { to } if flag.kind == FlagKind::Duration => (to.as_str(), "5s".to_owned()),
             _ => return None,

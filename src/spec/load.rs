@@ -50,6 +50,8 @@ pub struct UnfitSetting {
     pub is_value: bool,
     /// Whether an earlier version accepted it and an upgrade can rewrite it.
     pub is_obsolete: bool,
+    /// Whether it is rejected only beside the default of an option that is not declared.
+    pub assumes_default: bool,
     /// The reason and the suggested replacement, as full sentences.
     pub detail: String,
 }

@@ -11,7 +11,11 @@ const STARTUP_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Returns an option and a value that violate the rule, if a single value can.
 fn violating_setting(rule: &ConfigRule) -> Option<(&str, &str)> {
+    if !rule.when.is_empty() {
+        return None;
+    }
     match &rule.rule {
+        ConfigRuleKind::BeginsWith { option, .. } => Some((option, "not-yet")),
         ConfigRuleKind::ValueRefused { option, values, .. } => Some((option, values.first()?)),
         ConfigRuleKind::ValueOneOf { option, .. } => Some((option, "not-yet")),
         ConfigRuleKind::NumberOrDuration { option, .. } => Some((option, "1d")),

@@ -99,7 +99,7 @@ fn declared_option_with_a_replacement() {
     assert!(refused("debug", "true").contains("declare log-level = \"debug\" instead"));
     assert!(refused("log-output", "stdout").contains("declare log-outputs = \"stdout\" instead"));
     assert!(refused("debug", "false").contains("remove it"));
-    assert!(refused("ca-file", "").contains("remove it"));
+    empty_hosts("3.5.37").setting("ca-file", "").plan().expect("an empty value counts as unset");
 }
 
 #[test]

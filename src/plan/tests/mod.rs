@@ -40,5 +40,6 @@ mod spec_hints;
 mod stages;
 mod unattended;
 mod upgrades;
+mod values;
 mod versions;
 mod ways_back;

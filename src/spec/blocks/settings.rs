@@ -101,7 +101,11 @@ pub fn read(
         }
     }
     let unfit = version.zip(cx.names.unfit).map(|(version, unfit)| unfit(&settings, version));
-    for UnfitSetting { option, is_value, is_obsolete, detail } in unfit.unwrap_or_default() {
+    for UnfitSetting { option, is_value, is_obsolete, assumes_default, detail } in unfit.unwrap_or_default() {
+        // Adopted members may have set the other option, so only a plan can tell.
+        if assumes_default && !is_managed {
+            continue;
+        }
         let (rule, summary) = match is_value {
             true => (SpecRule::Value, "Invalid value for etcd option"),
             false => (SpecRule::UnknownSetting, "Option not supported by this etcd version"),

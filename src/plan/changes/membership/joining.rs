@@ -19,7 +19,7 @@ use crate::plan::base::releases::{Pins, release_size};
 use crate::plan::changes::create;
 use crate::plan::model::{CreateAction, Retirement};
 use crate::plan::preconditions::checks::hosts::check_certificate_files;
-use crate::plan::preconditions::checks::{disk_space, peer_tls, restart, runtimes, safe_start};
+use crate::plan::preconditions::checks::{disk_space, peer_tls, quota, restart, runtimes, safe_start};
 use crate::plan::preconditions::preparation::settings::at_start;
 use crate::plan::rules::PlanRule;
 use crate::site::{Trial, render_unit};
@@ -132,6 +132,8 @@ fn created(
     check_host(&cluster, change, host, findings);
 
     create::check_new_members(input, &survey, findings);
+    let own_quota = quota::declared(&cluster, input.knowledge);
+    quota::check_joining(&change.member, own_quota, &changes.kept, input.knowledge, findings);
     let size = pins.get(&host.arch).map(|pin| release_size(pin)).unwrap_or_default();
     disk_space::check_store(input, &survey, size, findings);
 
@@ -317,6 +319,8 @@ fn with_own_unit(
     }
     first_start.extend([format!("--initial-cluster={}", all.join(",")), "--initial-cluster-state=existing".to_owned()]);
     check_no_secret(change, &first_start, findings);
+    let own_quota = quota::at_next_start(facts, version, input.knowledge);
+    quota::check_joining(&change.member, own_quota, &changes.kept, input.knowledge, findings);
     restart::check_volume(&change.member, findings);
     restart::check_runner(&change.member, findings);
     safe_start::check_force_new_cluster(&change.member, findings);

@@ -17,6 +17,7 @@ use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::model::{Certification, MembershipChange, Step};
+use crate::plan::preconditions::checks::options::check_edit;
 use crate::plan::preconditions::preparation::settings::{at_start, set_options};
 use crate::plan::rules::PlanRule;
 use crate::settings::adapted_probes;
@@ -94,6 +95,7 @@ impl<'a> Edit<'a> {
         let list = url_list::value(&facts, INITIAL_CLUSTER);
         declared.extend(list.map(|list| (INITIAL_CLUSTER.to_owned(), with_peers(list, peers))));
         let rewritten = set_options(&facts, version, declared, input.knowledge);
+        check_edit(&member, &rewritten.after, version, input.knowledge, findings);
         let peer_urls = options.contains_key(ADVERTISE_PEER).then(|| url_list::urls(&rewritten.after, ADVERTISE_PEER));
         let mut edit =
             Self { member, change: rewritten.change, after: rewritten.after, peer_urls, certification: None };

@@ -3,14 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::urls::host_of;
-use crate::knowledge::{ConfigRuleKind, Effect, FlagState, Knowledge, Replacement};
+use crate::knowledge::{ConfigRule, Effect, FlagState, Knowledge, Replacement};
 use crate::plan::base::findings::Findings;
+use crate::plan::preconditions::checks::values::{WrongValue, wrong_values};
 use crate::plan::rules::PlanRule;
-use crate::settings::{FEATURE_GATES, gates, older_form};
-use crate::spec::Takes;
+use crate::settings::{FEATURE_GATES, older_form};
+use crate::spec::is_reserved_option;
 use crate::spec::model::Cluster;
-use crate::units::{Problem, Span, Version};
+use crate::units::{Problem, Version};
 
 /// A declared option that would keep a version from starting.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,6 +22,8 @@ pub struct InvalidSetting {
     pub rule: crate::units::RuleId,
     pub must: String,
     pub fix: String,
+    /// It is invalid only beside the default of an option that is not declared, which an existing member may have set.
+    pub assumes_default: bool,
 }
 
 impl InvalidSetting {
@@ -31,7 +33,7 @@ impl InvalidSetting {
     }
 }
 
-/// Returns the declared options that would make `version` exit at startup.
+/// Returns the declared options that would make `version` exit at startup, or reject every write.
 pub fn invalid_settings(
     settings: &BTreeMap<String, String>,
     version: &Version,
@@ -39,28 +41,46 @@ pub fn invalid_settings(
 ) -> Vec<InvalidSetting> {
     let unknown = settings.iter().filter_map(|(option, value)| unknown_setting(option, value, version, knowledge));
     let mut invalid_settings: Vec<InvalidSetting> = unknown.collect();
-    for rule in knowledge.config_rules(version).filter(|rule| rule.effect == Effect::Exits) {
-        for WrongValue { option, why } in wrong_values(&rule.rule, |option| settings.get(option).map(String::as_str)) {
-            let why = why.map(|why| format!(": {why}")).unwrap_or_default();
-            invalid_settings.push(InvalidSetting {
-                option: option.to_owned(),
-                seen: format!(
-                    "{option}{}{why}",
-                    settings.get(option).map(|value| format!(" = \"{value}\"")).unwrap_or_default()
-                ),
-                rule: (&rule.fact).into(),
-                must: rule.fact.what.clone(),
-                fix: rule.fact.fix.clone().unwrap_or_else(|| "correct or remove the option".to_owned()),
-            });
-        }
+    let is_fatal = |rule: &&ConfigRule| matches!(rule.effect, Effect::Exits | Effect::RejectsWrites);
+    for rule in knowledge.config_rules(version).filter(is_fatal) {
+        invalid_settings.extend(violations(rule, settings));
     }
     invalid_settings
+}
+
+/// Returns the violations of `rule` by a member that has only these options, as flags.
+fn violations(rule: &ConfigRule, settings: &BTreeMap<String, String>) -> Vec<InvalidSetting> {
+    if !rule.looks_at.covers(false) {
+        return Vec::new();
+    }
+    // An empty value counts as unset.
+    let value = |option: &str| settings.get(option).map(String::as_str).filter(|value| !value.is_empty());
+    let invalid = |WrongValue { option, why, other }: WrongValue<'_>| {
+        let shown = value(option).map(|value| format!(" = \"{value}\"")).unwrap_or_default();
+        let why = why.map(|why| format!(": {why}")).unwrap_or_default();
+        InvalidSetting {
+            option: option.to_owned(),
+            seen: format!("{option}{shown}{why}"),
+            rule: (&rule.fact).into(),
+            must: rule.fact.what.clone(),
+            fix: rule.fact.fix.clone().unwrap_or_else(|| "correct or remove the option".to_owned()),
+            assumes_default: other.is_some_and(|other| !settings.contains_key(other)),
+        }
+    };
+    // Quorate sets the reserved options itself.
+    let is_left_to_spec = |wrong: &WrongValue<'_>| !wrong.other.is_some_and(is_reserved_option);
+    wrong_values(rule, value).into_iter().filter(is_left_to_spec).map(invalid).collect()
 }
 
 /// Checks all declared options, because a new member starts with all of them.
 pub fn check_all(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Findings) {
     for invalid in invalid_settings(&cluster.settings, &cluster.version, knowledge) {
         invalid.refuse(findings);
+    }
+    for rule in knowledge.config_rules(&cluster.version).filter(|rule| rule.effect == Effect::TakesAnother) {
+        for InvalidSetting { seen, must, fix, .. } in violations(rule, &cluster.settings) {
+            findings.fact(&rule.fact).warn(Problem::observed(format!("`settings` declares {seen}. {must}")).fix(fix));
+        }
     }
 }
 
@@ -71,73 +91,10 @@ pub fn refuse_setting(option: &str, value: &str, version: &Version, knowledge: &
     }
 }
 
-pub struct WrongValue<'r> {
-    pub option: &'r str,
-    /// `None` if the value makes the problem obvious.
-    pub why: Option<String>,
-}
-
-/// Returns the options whose value alone violates `rule`.
-pub fn wrong_values<'r, 'v>(rule: &'r ConfigRuleKind, value: impl Fn(&str) -> Option<&'v str>) -> Vec<WrongValue<'r>> {
-    let number = |option: &str| value(option).and_then(|value| value.parse::<u64>().ok());
-    let flag_if =
-        |option: &'r str, is_wrong: bool| is_wrong.then_some(WrongValue { option, why: None }).into_iter().collect();
-    match rule {
-        ConfigRuleKind::UrlHostsAreIps { options } => wrong_hosts(options, value, |host| {
-            (host != "localhost" && host.parse::<std::net::IpAddr>().is_err())
-                .then(|| format!("\"{host}\" is not an IP address"))
-        }),
-        ConfigRuleKind::UrlsHaveHosts { options } => {
-            wrong_hosts(options, value, |host| host.is_empty().then(|| "a URL has no host".to_owned()))
-        }
-        ConfigRuleKind::ValueRefused { option, values, .. } => {
-            flag_if(option, value(option).is_some_and(|value| values.iter().any(|refused| refused == value)))
-        }
-        ConfigRuleKind::ValueOneOf { option, values, any_case } => {
-            let matches_allowed =
-                |value: &str, allowed: &String| allowed == value || *any_case && allowed.eq_ignore_ascii_case(value);
-            flag_if(
-                option,
-                value(option).is_some_and(|value| !values.iter().any(|allowed| matches_allowed(value, allowed))),
-            )
-        }
-        ConfigRuleKind::NumberOrDuration { option, only_whole } => {
-            let is_valid = |value| is_whole(value) || !only_whole && Takes::Duration.refuses(value).is_none();
-            flag_if(option, value(option).is_some_and(|value| !is_valid(value)))
-        }
-        ConfigRuleKind::AtMost { option, limit } => {
-            flag_if(option, number(option).is_some_and(|number| number > *limit))
-        }
-        ConfigRuleKind::AboveZero { options } => {
-            let is_positive = |value: &str| !value.starts_with('-') && !value.trim_matches('0').is_empty();
-            let wrong = options.iter().filter(|option| value(option).is_some_and(|value| !is_positive(value)));
-            wrong.map(|option| WrongValue { option, why: None }).collect()
-        }
-        ConfigRuleKind::ElectionTimeout { heartbeats, at_most } => {
-            let heartbeat = number(HEARTBEAT);
-            let election = number(ELECTION);
-            let option = if election.is_some() { ELECTION } else { HEARTBEAT };
-            let why = election_timeout(heartbeat, election, *heartbeats, *at_most);
-            why.map(|why| WrongValue { option, why: Some(why) }).into_iter().collect()
-        }
-        ConfigRuleKind::FeatureGatesKnown { gates: known } => {
-            let set = gates(value(FEATURE_GATES).unwrap_or_default()).map(|(gate, _)| gate);
-            let unknown: Vec<&str> = set.filter(|gate| !known.iter().any(|known| known == gate)).collect();
-            (!unknown.is_empty())
-                .then(|| WrongValue { option: FEATURE_GATES, why: Some(unknown.join(", ")) })
-                .into_iter()
-                .collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
-const HEARTBEAT: &str = "heartbeat-interval";
-const ELECTION: &str = "election-timeout";
-
 /// Returns the problem and the hint for a declared option that `version` does not recognize, or `None` if it does.
 fn unknown_setting(option: &str, value: &str, version: &Version, knowledge: &Knowledge) -> Option<InvalidSetting> {
-    if knowledge.has_flag(option, version) {
+    // An empty value counts as unset.
+    if knowledge.has_flag(option, version) || value.is_empty() {
         return None;
     }
     let (since, fix) = match knowledge.flag_state(option, version) {
@@ -169,8 +126,6 @@ fn unknown_setting(option: &str, value: &str, version: &Version, knowledge: &Kno
                 parts?.first().map(|(name, value)| format!("{name} = \"{value}\""))
             };
             let instead = newer.or_else(|| if comes_with.is_some() { older() } else { None });
-            // An empty value counts as unset.
-            let instead = if value.trim().is_empty() { None } else { instead };
             let fix = match (instead, comes_with) {
                 (Some(instead), _) => format!("declare {instead} instead"),
                 (None, Some(first)) => format!("remove it until the cluster runs {first}"),
@@ -182,33 +137,5 @@ fn unknown_setting(option: &str, value: &str, version: &Version, knowledge: &Kno
     };
     let must = format!("{version} does not recognize this option{since} and would exit with code 2");
     let rule = PlanRule::OptionRemoved.into();
-    Some(InvalidSetting { option: option.to_owned(), seen: option.to_owned(), rule, must, fix })
-}
-
-fn election_timeout(heartbeat: Option<u64>, election: Option<u64>, heartbeats: u32, at_most: Span) -> Option<String> {
-    // etcd's own defaults, the same in all versions: 100 ms and 1000 ms.
-    let heartbeat = heartbeat.unwrap_or(100);
-    let election = election.unwrap_or(1000);
-    if election < heartbeat.saturating_mul(u64::from(heartbeats)) {
-        return Some(format!("election-timeout {election} ms is less than {heartbeats} heartbeats of {heartbeat} ms"));
-    }
-    (u128::from(election) > at_most.duration().as_millis())
-        .then(|| format!("election-timeout {election} ms is more than {at_most}"))
-}
-
-fn is_whole(value: &str) -> bool {
-    Takes::Whole { below_zero: false }.refuses(value).is_none()
-}
-
-fn wrong_hosts<'o, 'v>(
-    options: &'o [String],
-    value: impl Fn(&str) -> Option<&'v str>,
-    wrong: impl Fn(&str) -> Option<String>,
-) -> Vec<WrongValue<'o>> {
-    let mut found = Vec::new();
-    for option in options {
-        let urls = value(option).unwrap_or_default().split(',').map(str::trim).filter(|url| !url.is_empty());
-        found.extend(urls.filter_map(host_of).filter_map(&wrong).map(|why| WrongValue { option, why: Some(why) }));
-    }
-    found
+    Some(InvalidSetting { option: option.to_owned(), seen: option.to_owned(), rule, must, fix, assumes_default: false })
 }

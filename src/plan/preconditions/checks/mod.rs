@@ -25,3 +25,4 @@ pub(crate) mod runtimes;
 pub(crate) mod safe_start;
 pub(crate) mod shared_binary;
 pub(crate) mod spec_hints;
+mod values;

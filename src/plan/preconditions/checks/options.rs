@@ -7,15 +7,15 @@ use crate::facts::inventory::{MemberFacts, OptionFact, OptionSource};
 use crate::facts::peer_identity;
 use crate::facts::survey::SurveyedMember;
 use crate::health::exposure::version_of;
-use crate::knowledge::{ConfigRule, ConfigRuleKind, Effect, Knowledge, LooksAt, Replacement, YamlType};
+use crate::knowledge::{ConfigRule, ConfigRuleKind, Effect, Knowledge, Replacement, YamlType};
 use crate::plan::base::findings::{Findings, names_with_verb};
 use crate::plan::base::input::Input;
 use crate::plan::base::transition;
 use crate::plan::base::transition::Transition;
 use crate::plan::model::{Note, Refusal};
 use crate::plan::preconditions::checks::config_keys;
-use crate::plan::preconditions::checks::declared::wrong_values;
 use crate::plan::preconditions::checks::dropped_options::DroppedOptions;
+use crate::plan::preconditions::checks::values::{WrongValue, wrong_values};
 use crate::plan::preconditions::preparation::settings;
 use crate::plan::preconditions::preparation::settings::option_turned_off;
 use crate::plan::rules::{FactRule, PlanRule};
@@ -163,6 +163,31 @@ pub fn check_file(member: &SurveyedMember<'_>, back_to: &Version, knowledge: &Kn
     }
 }
 
+/// Refuses an edit of a member's options after which `version` would reject a value that it accepts today. For example, the
+/// list of ciphers must fit HTTP/2 only once clients connect with TLS.
+pub fn check_edit(
+    member: &SurveyedMember<'_>,
+    after: &MemberFacts,
+    version: &Version,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
+    let Some(before) = member.facts().map(settings::at_start) else { return };
+    let is_enforced =
+        |rule: &&ConfigRule| rule.effect == Effect::Exits && rule.looks_at.covers(after.config_file.is_some());
+    for rule in knowledge.config_rules(version).filter(is_enforced) {
+        if !describe_wrong_values(rule, &before, member).is_empty() {
+            continue;
+        }
+        for broken in describe_wrong_values(rule, after, member) {
+            let fix = rule.fact.fix.as_deref().unwrap_or("Correct it.");
+            let fix = format!("{fix} Apply that first, without the other changes of this member");
+            let problem = Problem::observed(broken).expected(rule.fact.what.clone()).fix(fix);
+            findings.fact(&rule.fact).member(member.view).refuse(problem);
+        }
+    }
+}
+
 pub(super) fn is_in_file(option: &OptionFact) -> bool {
     matches!(option.source, OptionSource::ConfigFile { .. })
 }
@@ -191,6 +216,7 @@ fn report(
     facts: &MemberFacts,
     findings: &mut Findings,
 ) {
+    const IN_THE_SPEC: &str = "correct it in the spec's `settings`; no member runs with that value yet";
     let OptionCheck { path, member, .. } = check;
     let fact = &rule.fact;
     let instead = match &rule.rule {
@@ -207,9 +233,9 @@ fn report(
                     _ => fact.what.clone(),
                 })
                 .fix(match (&fact.fix, instead) {
-                    _ if is_declared => {
-                        "correct it in the spec's `settings`; no member runs with that value yet".to_owned()
-                    }
+                    // The other option of the conflict may be one that the spec does not declare.
+                    (Some(fix), _) if is_declared && !rule.when.is_empty() => format!("{IN_THE_SPEC}. {fix}"),
+                    _ if is_declared => IN_THE_SPEC.to_owned(),
                     (_, Some(instead)) => instead,
                     (Some(fix), None) => fix.clone(),
                     (None, None) => "change it while the member still runs its current version".to_owned(),
@@ -219,7 +245,13 @@ fn report(
         Effect::TakesAnother | Effect::Warns if !rule.versions.contains(&path.from) => {
             findings.fact(fact).member(member.view).warn(format!("{broken}. {}", fact.what));
         }
+        Effect::TakesAnother if is_declared => {
+            let problem = Problem::observed(format!("{broken}. {}", fact.what));
+            findings.fact(fact).member(member.view).warn(problem.fix(fact.fix.clone().unwrap_or_default()));
+        }
         Effect::TakesAnother | Effect::Warns => {}
+        // The quota of an existing member is compared with its database (`quota.rs`).
+        Effect::RejectsWrites => {}
     }
 }
 
@@ -239,15 +271,11 @@ fn unknown_gates_hint(set: &OptionFact, known: &[String]) -> String {
 /// Returns one sentence for each violation of `rule` in the member's configuration.
 fn violations(check: OptionCheck<'_>, rule: &ConfigRule, facts: &MemberFacts) -> Vec<String> {
     let OptionCheck { cluster, path, knowledge, member } = check;
-    if rule.looks_at == LooksAt::ArgumentsAndEnvironment && facts.config_file.is_some() {
+    if !rule.looks_at.covers(facts.config_file.is_some()) {
         return Vec::new();
     }
     let name = &member.view.name;
     let value = |option: &str| facts.option(option).map(|set| set.value.as_str());
-    let describe = |option: &str| match facts.option(option) {
-        Some(set) => format!("{option} is \"{}\", set {}", set.value, describe_source(set, member)),
-        None => format!("{option} is not set on {name}"),
-    };
     match &rule.rule {
         ConfigRuleKind::SetInOnePlace {} => set_twice(facts)
             .into_iter()
@@ -265,16 +293,6 @@ fn violations(check: OptionCheck<'_>, rule: &ConfigRule, facts: &MemberFacts) ->
             })
             .into_iter()
             .collect(),
-        ConfigRuleKind::Needs { option, needs } => {
-            let wrong = value(option).is_some() && value(needs).is_none();
-            wrong.then(|| format!("{}, but {needs} is not set", describe(option))).into_iter().collect()
-        }
-        ConfigRuleKind::AtMostOneOf { options } => {
-            // etcd's sample config file sets some of them to empty values.
-            let is_set = |option: &&String| value(option).is_some_and(|value| !value.is_empty());
-            let set: Vec<_> = options.iter().filter(is_set).cloned().collect();
-            (set.len() > 1).then(|| format!("{} are set on {name}", set.join(" and "))).into_iter().collect()
-        }
         ConfigRuleKind::DataDirMode { mode } => {
             let actual = facts.data_dir.mode.trim_start_matches('0');
             let wrong = facts.data_dir.has_member && actual != mode.trim_start_matches('0');
@@ -308,9 +326,10 @@ fn violations(check: OptionCheck<'_>, rule: &ConfigRule, facts: &MemberFacts) ->
             .collect(),
         ConfigRuleKind::OptionOrItsFeatureGate {} => replaced(facts, knowledge)
             .filter_map(|(option, by)| match by {
+                // etcd searches the text, so it also takes LeaseCheckpointPersist for LeaseCheckpoint.
                 Replacement::FeatureGate { gate } => gates(value(FEATURE_GATES).unwrap_or_default())
-                    .any(|(set, _)| set == gate)
-                    .then(|| format!("{option} and its feature gate {gate} are both set on {name}")),
+                    .find(|(set, _)| set.contains(gate.as_str()))
+                    .map(|(set, _)| format!("{option} and its feature gate {set} are both set on {name}")),
                 _ => None,
             })
             .collect(),
@@ -318,14 +337,23 @@ fn violations(check: OptionCheck<'_>, rule: &ConfigRule, facts: &MemberFacts) ->
         ConfigRuleKind::UnknownConfigKeys {}
         | ConfigRuleKind::ConfigKeysGuard { .. }
         | ConfigRuleKind::UnknownEnvironment {} => Vec::new(),
-        value_rule => wrong_values(value_rule, value)
-            .into_iter()
-            .map(|wrong| match wrong.why {
-                Some(why) => format!("{}: {why}", describe(wrong.option)),
-                None => describe(wrong.option),
-            })
-            .collect(),
+        _ => describe_wrong_values(rule, facts, member),
     }
+}
+
+fn describe_wrong_values(rule: &ConfigRule, facts: &MemberFacts, member: &SurveyedMember<'_>) -> Vec<String> {
+    let describe = |WrongValue { option, why, .. }: WrongValue<'_>| {
+        let subject = match facts.option(option) {
+            Some(set) => format!("{option} is \"{}\", set {}", set.value, describe_source(set, member)),
+            None => format!("{option} is not set on {}", member.view.name),
+        };
+        match why {
+            Some(why) => format!("{subject}: {why}"),
+            None => subject,
+        }
+    };
+    let wrong = wrong_values(rule, |option| facts.option(option).map(|set| set.value.as_str()));
+    wrong.into_iter().map(describe).collect()
 }
 
 /// Returns whether version `to` reads `switch` as true, under any name that it recognizes.
