@@ -70,6 +70,8 @@ pub struct Counts {
     pub entries: u32,
     pub faults: u32,
     pub put_back: u32,
+    /// Alarms that were disarmed as part of a member's rollback.
+    pub disarmed: u32,
     pub completed: u32,
     /// Runs that completed their rung.
     pub rungs: u32,

@@ -233,10 +233,16 @@ impl<'a> SimMember<'a> {
 
     async fn disarm(&self, member: MemberId, kind: &str) -> Result<(), EtcdError> {
         self.propose("Alarm", |run| {
+            let is_rollback = run.is_rolling_back();
             let world = &mut run.sim.world;
-            if world.alarm.is_some_and(|(no, raised)| world.members[no].id == member && raised == kind) {
-                world.alarm = None;
+            let Some((no, _)) = world.alarm.take_if(|(no, raised)| world.members[*no].id == member && *raised == kind)
+            else {
+                return true;
+            };
+            if is_rollback && (kind != "NOSPACE" || world.members[no].raises_no_space()) {
+                world.violate("alarm-has-no-cause", format!("a rollback disarms {kind} while its cause remains"));
             }
+            run.sim.counts.disarmed += u32::from(is_rollback);
             true
         })
         .await

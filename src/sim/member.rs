@@ -18,6 +18,8 @@ pub enum Behavior {
     NeverServes,
     /// Serves for this long, then exits.
     DiesAfter(u64),
+    /// Serves, but with a quota below its database, so it raises NOSPACE whenever no alarm is active.
+    RaisesNoSpace,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -241,6 +243,10 @@ impl Member {
 
     pub fn behavior_of(&self, release: ReleaseNo) -> Behavior {
         self.bad.filter(|(bad, _)| *bad == release).map_or(Behavior::Healthy, |(_, behavior)| behavior)
+    }
+
+    pub fn raises_no_space(&self) -> bool {
+        self.serves() && self.runs().is_some_and(|release| self.behavior_of(release) == Behavior::RaisesNoSpace)
     }
 
     /// Empties the member's data directory.

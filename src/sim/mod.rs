@@ -63,6 +63,7 @@ use crate::plan::commands::restore::Begin;
 use crate::plan::model::Refusal;
 use crate::sim::aborts::Claims;
 use crate::sim::controller::{Command, Halt, Sim};
+use crate::sim::member::Behavior;
 use crate::sim::past_runs::PastRuns;
 use crate::sim::world::{ReleaseNo, TICK};
 use crate::units::Version;
@@ -110,6 +111,8 @@ pub struct Trial {
     pub work: Work,
     /// Whether to check the report of an abort at each journal entry, which is slower.
     pub checks_aborts: bool,
+    /// Whether the first new release makes every member that runs it raise NOSPACE, until the faults are over.
+    pub raises_no_space: bool,
 }
 
 /// The result of a trial.
@@ -137,6 +140,7 @@ impl Trial {
             sleep: None,
             work: Work::Upgrade,
             checks_aborts: false,
+            raises_no_space: false,
         }
     }
 
@@ -160,6 +164,10 @@ impl Trial {
         }
         let mut sim = Sim::new(scenario, world, self.mutation);
         sim.sleep = self.sleep;
+        if self.raises_no_space {
+            let bad = sim.scenario.targets.first().map(|release| (*release, Behavior::RaisesNoSpace));
+            sim.world.members.iter_mut().for_each(|member| member.bad = bad);
+        }
         sim.abort_claims = self.checks_aborts.then(Claims::new);
         let versions: Vec<&Version> = sim.world.releases.iter().map(|release| &release.version).collect();
         let header = format!(

@@ -247,6 +247,25 @@ fn a_controller_may_die_at_every_instruction() {
     dies_at_every_instruction(Work::Upgrade, CRASH_SEEDS, |counts| counts.completed > 0);
 }
 
+/// The rollback restores writes, and a controller may die at any instruction of it.
+#[test]
+fn a_member_whose_change_raises_an_alarm_is_rolled_back_and_the_alarm_is_disarmed() {
+    const SEEDS: u64 = 40;
+    let trial = |seed| Trial { weather: Weather::Calm, raises_no_space: true, ..Trial::new(seed) };
+    let counts_of = |trial: Trial| {
+        let report = trial.run();
+        if let Some(broken) = report.broken {
+            panic!("{}\n\n{trial:?}: {}", Trial { history: true, ..trial }.run().history.join("\n"), broken.what);
+        }
+        report.counts
+    };
+    let disarming: Vec<u64> = (0..SEEDS).filter(|seed| counts_of(trial(*seed)).disarmed > 0).collect();
+    assert!(disarming.len() > 10, "only these seeds disarm the alarm: {disarming:?}");
+    let at = |instruction| counts_of(Trial { dies_at: Some(instruction), ..trial(disarming[0]) });
+    let deaths = Suite::current().sample(14).map(at).take_while(|counts| counts.deaths > 0).count();
+    assert!(deaths > 1, "the controller died only {deaths} times");
+}
+
 /// The same for both kinds of rollback, member by member and to the rollback points. The next `rollback` must finish.
 #[test]
 fn a_controller_may_die_at_every_instruction_of_a_rollback() {

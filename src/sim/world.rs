@@ -149,6 +149,9 @@ impl World {
             self.boot(no);
             self.advance_process(no);
             self.advance_timer(no);
+            if self.members[no].raises_no_space() {
+                self.alarm.get_or_insert((no, "NOSPACE"));
+            }
             if self.changes_members {
                 self.exit_if_removed(no);
                 self.publish(no);

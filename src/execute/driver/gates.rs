@@ -6,6 +6,7 @@ use super::{Driver, StopSignal, TERMINATE};
 use crate::clock::millis;
 use crate::execute::effects::log_watch::{LogWatch, READ_INTERVAL};
 use crate::execute::effects::logs::Logs;
+use crate::execute::gates::alarm::Change;
 use crate::execute::gates::wait::{Verdict, Wait, gates_failed_entry, gates_passed_entry};
 use crate::execute::gates::{GateObservation, Judgement, judge};
 use crate::execute::interfaces::event::Event;
@@ -73,9 +74,15 @@ impl Driver<'_> {
                     });
                 })
                 .await;
+            let raised_alarm =
+                if stage == GateStage::After { self.find_raised_alarm(step, &observation).await } else { None };
             if self.was_suspended() {
                 self.suspended_wait = Some((step.id, stage, wait));
                 return None;
+            }
+            // No alarm ends by itself, and clients cannot write meanwhile.
+            if let Some(judgement) = raised_alarm {
+                return Some(gates_failed_entry(stage, step.id, judgement, wait.elapsed(self.clock.elapsed())));
             }
             // The gates get their whole time again once the link is back.
             if observation.responding().next().is_none() && self.is_link_at_fault(step.id, stop).await {
@@ -165,6 +172,16 @@ impl Driver<'_> {
                 }
             }
         }
+    }
+
+    /// Returns the step's failure if its change has raised NOSPACE, and its member can safely be stopped again.
+    async fn find_raised_alarm(&mut self, step: &Step, observation: &GateObservation) -> Option<Judgement> {
+        let world = self.world;
+        let change = Change::of(step, |name| world.member(name).ok()?.facts, world.knowledge)?;
+        change.failure(observation)?;
+        let gates = change.gates_for_rollback();
+        let confirmed = self.observer.observation(&gates, true).await;
+        change.failure(&confirmed).filter(|_| judge(&gates, &confirmed, Duration::MAX).passes())
     }
 }
 

@@ -18,6 +18,7 @@ mod nudge;
 mod peer_ports;
 mod pending;
 mod raft_snapshots;
+mod raised_alarm;
 mod repair;
 pub(super) mod restart_timer;
 mod restore;
@@ -166,7 +167,13 @@ impl<'a> Performer<'a> {
             },
             Operation::RollBack(turn) => match &turn.data_move {
                 Some(planned) => data_move::roll_back(self, step, turn, planned, observer).await,
-                None if can_roll_back(turn) => roll_back(self, turn, observer).await,
+                None if can_roll_back(turn) => {
+                    let result = roll_back(self, turn, observer).await?;
+                    if result.is_success() {
+                        raised_alarm::disarm(self, step, observer).await;
+                    }
+                    Ok(result)
+                }
                 // A hook or a reboot has failed, in a step that changes nothing of the member.
                 None => member::start_member(self, turn, self.plan.declared.rollout.ready_timeout, observer).await,
             },

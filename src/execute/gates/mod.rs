@@ -1,5 +1,6 @@
 //! Evaluates gates, as pure functions of one fresh observation of the cluster.
 
+pub(super) mod alarm;
 pub(super) mod observer;
 mod votes;
 pub mod wait;

@@ -11,7 +11,7 @@ use crate::plan::model::{
 use crate::spec::model::OnFailure;
 use crate::units::{ClusterId, MemberId, MemberName, Minor, RaftIndex, RaftTerm, Sha256, Span, Version};
 
-fn name(text: &str) -> MemberName {
+pub(super) fn name(text: &str) -> MemberName {
     text.parse().unwrap()
 }
 
@@ -58,18 +58,18 @@ fn facts(id: u64) -> EtcdFacts {
     }
 }
 
-fn observation() -> GateObservation {
+pub(super) fn observation() -> GateObservation {
     let members = (1..=3).map(|id| (name(&format!("m{id}")), Observed::Known(facts(id)))).collect();
     GateObservation { members, ..GateObservation::default() }
 }
 
-fn change(observation: &mut GateObservation, member: &str, change: impl FnOnce(&mut EtcdFacts)) {
+pub(super) fn change(observation: &mut GateObservation, member: &str, change: impl FnOnce(&mut EtcdFacts)) {
     if let Some(Observed::Known(facts)) = observation.members.get_mut(&name(member)) {
         change(facts);
     }
 }
 
-fn unresponsive(observation: &mut GateObservation, member: &str) {
+pub(super) fn unresponsive(observation: &mut GateObservation, member: &str) {
     observation.members.insert(name(member), Observed::Unknown { why: "connection refused".to_owned() });
 }
 

@@ -1,5 +1,6 @@
 //! Tests of the engine, the gates and the waits.
 
+mod alarm;
 mod engine;
 mod gates;
 mod wait;
