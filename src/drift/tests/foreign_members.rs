@@ -5,7 +5,7 @@ use crate::drift::tests::{scenario, status_of};
 use crate::drift::{Check, Outcome};
 use crate::facts::inventory::{Alarm, IllHealth};
 use crate::plan::tests::builders::*;
-use crate::units::{ClusterId, MemberId, Revision};
+use crate::units::{Bytes, ClusterId, MemberId, Revision};
 use crate::view::{Style, status_text};
 
 const DECLARED: ClusterId = ClusterId(0xc0ff_ee00);
@@ -162,7 +162,8 @@ fn an_undeclared_voter_may_be_dead() {
 
 #[test]
 fn a_full_cluster_takes_no_writes() {
-    let status = status_of(&healthy("3.7.5").alarm("NOSPACE", 2));
+    let status =
+        status_of(&healthy("3.7.5").alarm("NOSPACE", 2).every_etcd(|etcd| etcd.db_size = Some(Bytes::mebi(2049))));
     let text = status_text(&status, Style::plain(100));
     assert!(text.starts_with("Cluster prod is out of space and rejects writes:"), "{text}");
     assert!(text.contains("quorate defrag -compact"), "{text}");

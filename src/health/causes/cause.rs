@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Cure, DiagnosisInput, data, names};
+use super::{Cure, DiagnosisInput, data, names, quota};
 use crate::facts::survey::Survey;
 use crate::units::{Fix, MemberName, fix, one_line};
 
@@ -179,7 +179,7 @@ kinds! {
     DataDiffers: Down | DataDiffers | Alarm, "NAMES has different data from the others", "NAMES have different data",
         found by data::inconsistency;
     QuotaReached: Quota | Alarm, "the database of NAMES is at its quota", "the databases of NAMES are at their quota",
-        found by data::quota;
+        found by quota::diagnose;
     StaleAlarm: Alarm, "NAMES has left the cluster, but its alarm is still active",
         "members have left the cluster, but their alarms are still active", found by data::stale_alarms;
     OnlyAbsentRun: NoCluster, "the cluster runs only on NAMES, which is declared absent",

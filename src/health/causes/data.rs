@@ -1,14 +1,10 @@
-//! Causes in the cluster's data: it is nowhere, differs between members, or fills the quota.
-
-use std::collections::BTreeMap;
+//! Causes in the cluster's data: it is nowhere, or differs between members.
 
 use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, names};
 use crate::erased::Order as _;
 use crate::facts::inventory::Alarm;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
-use crate::health::capacity;
-use crate::health::causes::RepairCommand;
 use crate::health::cluster::{alarms, describe_hashes, is_stale};
 use crate::health::traces::{conflicts, is_emptied, other_data_dir};
 use crate::units::{MemberName, quorate};
@@ -146,7 +142,7 @@ pub(super) fn outvoted(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Optio
 }
 
 /// Returns the alarms of one kind about the members that still exist.
-fn current_alarms<'a>(survey: &Survey<'a>, kind: &str) -> Vec<&'a Alarm> {
+pub(super) fn current_alarms<'a>(survey: &Survey<'a>, kind: &str) -> Vec<&'a Alarm> {
     alarms(survey).into_iter().filter(|alarm| alarm.kind == kind && !is_stale(survey, alarm)).collect()
 }
 
@@ -214,26 +210,5 @@ pub(super) fn inconsistency(_: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Opti
     if let (Some(majority), [culprit], 2..) = (majority, cause.members.as_slice(), groups.len()) {
         cause.summary = format!("{culprit} has different data from {}", names(majority.iter().copied()));
     }
-    Some(cause)
-}
-
-pub(super) fn quota(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
-    let alarms = current_alarms(survey, Alarm::NO_SPACE);
-    let mut full = BTreeMap::new();
-    for member in &survey.members {
-        let Some(etcd) = member.etcd().filter(|etcd| !survey.is_in_other_cluster(etcd)) else { continue };
-        let Some((size, quota)) = etcd.db_size.zip(capacity::running_quota(member, input.knowledge)) else { continue };
-        if !capacity::has_room(size, quota) || alarms.iter().any(|alarm| alarm.member == etcd.member_id) {
-            full.insert(member.view.name.clone(), (size, quota));
-        }
-    }
-    let (size, quota) = full.values().max().copied()?;
-    let alarm = if alarms.is_empty() { "" } else { ", and etcd has raised a NOSPACE alarm" };
-    let raised = (size.max(quota).0.saturating_mul(2)).to_string();
-    let raise = [CureStep::settings(input.cluster, &[("quota-backend-bytes", raised.as_str())]), CureStep::apply([])];
-    let cause = Cause::new(CauseKind::QuotaReached, full.into_keys().collect())
-        .evidence([format!("{size} of {quota} are used{alarm}")])
-        .cure(Cure::of([CureStep::repair(RepairCommand::Compact)]).risk("That discards the history of all keys."))
-        .cure(Cure::of(raise).when("if the live keys need the space"));
     Some(cause)
 }

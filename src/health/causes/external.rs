@@ -15,7 +15,7 @@ pub(super) fn causes(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cau
     causes.extend(replication::stale_voters(input, survey));
     causes.extend(replication::not_replicating(survey, &causes));
     causes.extend(data::inconsistency(input, survey));
-    causes.extend(data::quota(input, survey));
+    causes.extend(super::quota::diagnose(input, survey));
     causes.extend(data::stale_alarms(input, survey));
     causes.extend(member_list::learners(survey));
     if causes.is_empty() {

@@ -18,6 +18,7 @@ mod network;
 mod newer_backup;
 mod outage;
 mod pods;
+mod quota;
 mod repair;
 mod replication;
 mod runner;

@@ -3,6 +3,7 @@
 mod access;
 mod newer_backup;
 mod planned;
+mod quota;
 mod silence;
 mod surroundings;
 mod unlisted;
@@ -287,7 +288,6 @@ fn the_member_whose_data_differs_is_named() {
 
 #[test]
 fn states_that_a_command_or_a_block_cures() {
-    assert_causes(&cluster().alarm("NOSPACE", 1), &[(Kind::QuotaReached, "defrag -compact | SetSettings, apply")]);
     assert_causes(&healthy("3.4.45").runs("m1", "3.5.37"), &[(Kind::UnfinishedUpgrade, "apply | rollback")]);
     let expired = cluster().without_leader().every_facts(|facts| {
         let mut certificate = certificate("peer-cert-file", &[]);
