@@ -82,6 +82,9 @@ impl Sim {
         if matches!(command, Command::Rollback(_) | Command::Restore(_)) {
             self.drop_absent(inventory);
         }
+        if command == Command::Apply {
+            self.find_reverts(inventory);
+        }
         let recovery = if command == Command::Recover { self.recovery_request(inventory) } else { Default::default() };
         let input = self.input(inventory, &templates);
         match command {

@@ -72,6 +72,8 @@ pub struct Counts {
     pub put_back: u32,
     /// Alarms that were disarmed as part of a member's rollback.
     pub disarmed: u32,
+    /// Trials that have ended with a manual change reverted.
+    pub reverted: u32,
     pub completed: u32,
     /// Runs that completed their rung.
     pub rungs: u32,
@@ -94,6 +96,8 @@ pub struct Sim {
     pub fuse: Option<u32>,
     /// The controller is suspended there instead.
     pub sleep: Option<Sleep>,
+    /// Whether `apply` reverts manual changes.
+    pub reverts: bool,
     /// Set if the trial checks the reports of aborts.
     pub abort_claims: Option<super::aborts::Claims>,
     pub(super) absence: Absence,
@@ -127,6 +131,7 @@ impl Sim {
             mutation,
             fuse: None,
             sleep: None,
+            reverts: false,
             abort_claims: None,
             absence: Absence::default(),
             counts: Counts::default(),

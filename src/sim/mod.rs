@@ -39,6 +39,7 @@ mod recovery_invariants;
 mod render;
 mod replacement_files;
 mod restores;
+mod reverts;
 mod rng;
 mod rollbacks;
 mod runtime;
@@ -113,6 +114,8 @@ pub struct Trial {
     pub checks_aborts: bool,
     /// Whether the first new release makes every member that runs it raise NOSPACE, until the faults are over.
     pub raises_no_space: bool,
+    /// Whether somebody has disabled a unit, and the spec lets `apply` revert that.
+    pub reverts: bool,
 }
 
 /// The result of a trial.
@@ -141,6 +144,7 @@ impl Trial {
             work: Work::Upgrade,
             checks_aborts: false,
             raises_no_space: false,
+            reverts: false,
         }
     }
 
@@ -167,6 +171,9 @@ impl Trial {
         if self.raises_no_space {
             let bad = sim.scenario.targets.first().map(|release| (*release, Behavior::RaisesNoSpace));
             sim.world.members.iter_mut().for_each(|member| member.bad = bad);
+        }
+        if self.reverts {
+            sim.disable_a_unit();
         }
         sim.abort_claims = self.checks_aborts.then(Claims::new);
         let versions: Vec<&Version> = sim.world.releases.iter().map(|release| &release.version).collect();
@@ -259,7 +266,10 @@ impl Sim {
             self.world.advance(if attempt < 3 { 100 } else { 900 } * TICK);
             let applied = self.apply()?;
             match &applied {
-                Applied::NothingToDo => return Ok(true),
+                Applied::NothingToDo => {
+                    self.check_units_enabled();
+                    return Ok(true);
+                }
                 Applied::Refused(refusals)
                     if refusals.iter().any(|refusal| self.is_permanent_refusal(refusal.rule.as_str())) =>
                 {

@@ -266,6 +266,17 @@ fn a_member_whose_change_raises_an_alarm_is_rolled_back_and_the_alarm_is_disarme
     assert!(deaths > 1, "the controller died only {deaths} times");
 }
 
+#[test]
+fn a_disabled_unit_is_enabled_whatever_interrupts_the_upgrade() {
+    let mut reverted = 0;
+    for (seed, weather) in (0..30).flat_map(|seed| [(seed, Weather::Calm), (seed, Weather::Rough)]) {
+        let report = Trial { weather, reverts: true, ..Trial::new(seed) }.run();
+        assert!(report.broken.is_none(), "{weather:?}, seed {seed}: {:?}", report.broken);
+        reverted += report.counts.reverted;
+    }
+    assert!(reverted > 10, "only {reverted} trials have ended with every unit enabled");
+}
+
 /// The same for both kinds of rollback, member by member and to the rollback points. The next `rollback` must finish.
 #[test]
 fn a_controller_may_die_at_every_instruction_of_a_rollback() {
