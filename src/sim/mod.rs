@@ -156,7 +156,7 @@ impl Trial {
     pub fn run(self) -> Report {
         let (scenario, world) = scenario::draw(self.seed, self.weather, self.history, self.work);
         let mut scenario = scenario;
-        if self.dies_at.is_some() {
+        if self.dies_at.is_some() || self.raises_no_space {
             scenario.crash_points = vec![self.dies_at];
         }
         if let Some(sleep) = self.sleep {
