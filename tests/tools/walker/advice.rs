@@ -183,7 +183,9 @@ impl Walk<'_> {
     fn follow_fix(&mut self, finding: &Value) -> Checked<bool> {
         let said = [&finding["fix"], &finding["text"], &finding["help"]].map(text).concat();
         let mut spec = self.spec.clone();
-        if said.contains("the members and the CA in separate applies") {
+        if said.contains("apply -refresh-only") && self.has_bypassed_state {
+            return self.accept_changes().map(|()| true);
+        } else if said.contains("the members and the CA in separate applies") {
             self.declare_previous_ca()?;
             self.change(&["apply"], None)?;
         } else if said.contains("add it to `trust`") {

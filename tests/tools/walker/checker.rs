@@ -90,7 +90,7 @@ impl Checker<'_> {
         let expected = match self.spec.tls {
             // The spec of an adopted cluster that is silent about TLS leaves it as it is.
             None if self.client.hosts.is_adopted() => schemes,
-            // It declares HTTP URLs. An HTTPS listener that an earlier spec has added stays, like any undeclared option.
+            // It declares HTTP URLs. An HTTPS listener that an earlier spec has added stays, because no revert touches URLs.
             None => Schemes { plain_clients: true, tls_peers: false, ..schemes },
             Some(tls) => Schemes { plain_clients: tls == Tls::Optional, tls_clients: true, tls_peers: true },
         };

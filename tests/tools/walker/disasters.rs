@@ -107,7 +107,7 @@ impl<'a> Walk<'a> {
 
     /// Brings the cluster to its spec, and returns a new backup with [`KEY`].
     fn back_up_for_disaster(&mut self) -> Checked<Option<String>> {
-        if self.checker().matches_spec().is_err() {
+        if self.checker().matches_spec().is_err() || !self.changes_in_effect().is_empty() {
             self.follow_advice()?;
         }
         let client = self.client;

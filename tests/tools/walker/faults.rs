@@ -3,6 +3,7 @@
 use crate::client::{Client, Endpoint, Listed};
 use crate::hosts::{Port, Slot};
 use crate::load::VALUE;
+use crate::manual::ManualChange;
 use crate::spec::{APP, GIB};
 use crate::steps::{Fault, HandChange};
 use crate::{Checked, shell};
@@ -92,12 +93,12 @@ impl Targets {
         self.etcdctl(client, &["member", "add", &spare.to_string(), &url, &format!("--learner={is_learner}")])
     }
 
-    /// Returns whether the cluster's state allowed the change.
-    pub fn change(&mut self, client: Client<'_>, change: HandChange, number: usize) -> Checked<bool> {
-        let Some(slot) = self.take(number) else { return Ok(false) };
-        let Some(entry) = self.entry(slot) else { return Ok(false) };
+    /// Returns the member, if the cluster's state allowed the change.
+    pub fn change(&mut self, client: Client<'_>, change: HandChange, number: usize) -> Checked<Option<Slot>> {
+        let Some(slot) = self.take(number) else { return Ok(None) };
+        let Some(entry) = self.entry(slot) else { return Ok(None) };
         let id = format!("{:x}", entry.id);
-        Ok(match change {
+        let is_made = match change {
             // This is what a restore by hand leaves.
             HandChange::WrongPeerUrl => {
                 self.etcdctl(client, &["member", "update", &id, "--peer-urls=http://localhost:12380"])
@@ -115,6 +116,8 @@ impl Targets {
                 client.hosts.start_member(slot)?;
                 true
             }
-        })
+            HandChange::Undeclared(tweak) => ManualChange { slot, tweak }.make(client)?,
+        };
+        Ok(is_made.then_some(slot))
     }
 }

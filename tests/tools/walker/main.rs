@@ -13,6 +13,7 @@ mod faults;
 mod holdings;
 mod hosts;
 mod load;
+mod manual;
 mod mix_ups;
 mod neighbor;
 mod pki;

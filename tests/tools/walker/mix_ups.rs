@@ -113,7 +113,7 @@ impl Walk<'_> {
             }
         }
         if keeps_state && stale.state_dir().exists() {
-            let _ = std::fs::remove_dir_all(self.quorate.state_dir());
+            self.discard_state();
             copy_dir(&stale.state_dir(), &self.quorate.state_dir())?;
         }
         Ok(())

@@ -25,6 +25,8 @@ pub enum Step {
     /// Goes back to the spec of this many edits ago.
     Revert(usize),
     Apply(Option<Cut>),
+    /// Runs `apply -refresh-only`.
+    Accept,
     /// Removes the state directory.
     FreshCheckout,
     ByHand(HandChange, usize),
@@ -129,6 +131,27 @@ pub enum HandChange {
     ChangePassword,
     /// Edits the member's quota, and restarts it.
     ChangeQuota,
+    Undeclared(Tweak),
+}
+
+/// A change by hand that the spec says nothing about. The member is restarted for an option.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Tweak {
+    /// Sets `enable-pprof`. The member's response shows that, whatever file has the option.
+    Profiling,
+    /// Changes `auto-compaction-retention`, which even a created cluster compares with the baseline.
+    Compaction,
+    UnitEdited,
+    UnitDisabled,
+}
+
+impl Tweak {
+    pub fn all(is_adopted: bool) -> &'static [Self] {
+        match is_adopted {
+            true => &[Self::Profiling, Self::UnitEdited, Self::UnitDisabled],
+            false => &[Self::Profiling, Self::Compaction],
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -150,7 +173,7 @@ impl Route {
         let first_version = random.below(VERSIONS.len());
         let mut steps: Vec<Step> = Vec::new();
         while steps.len() < length {
-            steps.push(next_step(&mut random, steps.last()));
+            steps.push(next_step(&mut random, layout, steps.last()));
         }
         Self { seed, layout, first_version, steps }
     }
@@ -178,15 +201,16 @@ impl Route {
 }
 
 /// People mostly apply what they have edited, and often regret a run that they have interrupted.
-fn next_step(random: &mut Random, previous: Option<&Step>) -> Step {
+fn next_step(random: &mut Random, layout: Layout, previous: Option<&Step>) -> Step {
     match previous {
         None => return edit(random),
         Some(Step::Edit(_) | Step::Revert(_)) if random.percent(80) => return apply(random),
         Some(Step::Apply(Some(_))) if random.percent(40) => return Step::Revert(1),
         Some(Step::Break { is_repaired: false, .. }) if random.percent(40) => return Step::Maintain(maybe_cut(random)),
+        Some(Step::ByHand(HandChange::Undeclared(_), _)) if random.percent(75) => return after_tweak(random),
         _ => {}
     }
-    match random.below(210) {
+    match random.below(245) {
         0..36 => edit(random),
         36..44 => Step::Revert(1 + random.below(3)),
         44..52 => apply(random),
@@ -226,7 +250,26 @@ fn next_step(random: &mut Random, previous: Option<&Step>) -> Step {
             ];
             Step::RebuildAfter(random.pick(&edits), maybe_early_cut(random))
         }
-        _ => Step::StaleCheckout { age: random.below(3), keeps_state: random.percent(50) },
+        197..210 => Step::StaleCheckout { age: random.below(3), keeps_state: random.percent(50) },
+        210..215 => Step::Accept,
+        _ => {
+            let tweak = random.pick(Tweak::all(layout != Layout::Processes));
+            Step::ByHand(HandChange::Undeclared(tweak), random.below(SLOTS))
+        }
+    }
+}
+
+/// Returns a step that may revert a manual change, or accept it.
+fn after_tweak(random: &mut Random) -> Step {
+    match random.below(12) {
+        0..2 => apply(random),
+        2..5 => Step::Accept,
+        5..7 => Step::Edit(vec![Edit::Upgrade(1)]),
+        7 => Step::Restart,
+        8 => Step::Rollback { by_points: random.percent(50) },
+        9 => Step::Restore(random.below(3)),
+        10 => Step::Defrag,
+        _ => Step::Maintain(maybe_cut(random)),
     }
 }
 

@@ -1,5 +1,6 @@
 //! Takes the steps of a route, and checks what quorate claims after each.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -14,10 +15,11 @@ use crate::client::Client;
 use crate::faults::Targets;
 use crate::hosts::{Hosts, Slot};
 use crate::load::Ledger;
+use crate::manual::ManualChange;
 use crate::neighbor::Neighbor;
 use crate::quorate::{Quorate, RUN_STARTED, Ran};
 use crate::spec::{Spec, VERSIONS};
-use crate::steps::{Cut, Route, Step};
+use crate::steps::{Cut, HandChange, Route, Step};
 use crate::{Checked, Failure, FailureKind, pki, shell};
 
 const MAX_STALL: Duration = Duration::from_secs(5);
@@ -70,12 +72,15 @@ pub struct Counts {
     writes: usize,
     /// The drills, rebuilds and forks that were not skipped.
     pub disasters: usize,
+    /// How often a manual change had to be reported.
+    pub manual_changes: usize,
 }
 
 impl fmt::Display for Counts {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { changes, claims, writes, disasters } = self;
-        write!(formatter, "{changes} commands, {claims} claims, {writes} writes, {disasters} disasters")
+        let Self { changes, claims, writes, disasters, manual_changes } = self;
+        write!(formatter, "{changes} commands, {claims} claims, {writes} writes, {disasters} disasters, ")?;
+        write!(formatter, "{manual_changes} reports of manual changes")
     }
 }
 
@@ -89,6 +94,10 @@ pub struct Walk<'a> {
     /// The cluster's identity, as `status` first reported it.
     pub identity: Option<String>,
     pub has_lost_state: bool,
+    /// Those that nobody has accepted. A reverted one stays here, because a rollback may bring it back.
+    pub manual_changes: BTreeSet<ManualChange>,
+    /// The team has changed a member by hand, or replaced the state. Until then, it has nothing to accept.
+    pub has_bypassed_state: bool,
     /// The copies of the checkout from before each edit, oldest first.
     pub stale_checkouts: Vec<PathBuf>,
     /// The specs before each edit, oldest first.
@@ -133,6 +142,8 @@ impl Walk<'_> {
                 spec: Spec::new(route.first_version),
                 identity: None,
                 has_lost_state: false,
+                manual_changes: BTreeSet::new(),
+                has_bypassed_state: false,
                 stale_checkouts: Vec::new(),
                 earlier_specs: Vec::new(),
                 faults: 0,
@@ -223,13 +234,18 @@ impl Walk<'_> {
                     return self.follow_advice();
                 }
             }
+            Step::Accept => self.accept_changes()?,
             Step::FreshCheckout => {
-                let _ = std::fs::remove_dir_all(self.quorate.state_dir());
+                self.discard_state();
                 self.has_lost_state = true;
             }
             Step::ByHand(change, number) => {
                 let began = SystemTime::now();
-                if Targets::find(self.client).change(self.client, *change, *number)? {
+                if let Some(slot) = Targets::find(self.client).change(self.client, *change, *number)? {
+                    if let HandChange::Undeclared(tweak) = *change {
+                        self.manual_changes.insert(ManualChange { slot, tweak });
+                    }
+                    self.has_bypassed_state = true;
                     self.record_fault(began);
                     self.is_stall_excused = true;
                 }
@@ -264,6 +280,12 @@ impl Walk<'_> {
             Step::StaleCheckout { age, keeps_state } => self.use_stale_checkout(*age, *keeps_state)?,
         }
         self.check_claims()
+    }
+
+    pub fn discard_state(&mut self) {
+        let _ = std::fs::remove_dir_all(self.quorate.state_dir());
+        self.has_bypassed_state = true;
+        self.forget_acceptable_changes();
     }
 
     pub fn record_fault(&mut self, at: SystemTime) {
@@ -327,6 +349,7 @@ impl Walk<'_> {
         }
         if args[0] == "apply" && !LEAVES_DIFFERENCES.iter().any(|words| ran.says(words)) {
             self.confirm("a successful apply", |checker| checker.matches_spec())?;
+            self.check_reverted_or_shown(&ran)?;
         } else if args[0] != "apply" && ran.is_done() {
             self.confirm("Done", |checker| checker.is_healthy())?;
         }
@@ -366,7 +389,9 @@ impl Walk<'_> {
 
     /// Asks the commands that only read, and checks every all-clear.
     pub fn check_claims(&mut self) -> Checked {
+        let manual_changes = self.changes_in_effect();
         let plan = self.quorate.run(&["plan", "-detailed-exitcode"])?;
+        self.check_reported(&manual_changes, &plan)?;
         let has_no_changes = plan.succeeded() || plan.says("No changes.");
         let drift = self.quorate.run(&["drift"])?;
         let has_no_drift = drift.succeeded() || drift.says("has no drift");
