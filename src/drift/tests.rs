@@ -258,7 +258,7 @@ fn manual_changes_are_reported() {
     assert!(texts[0].0.starts_with("etcd.service as of ") && texts[0].1.contains("has changed"), "{texts:?}");
     assert_eq!(texts[1], (declared("max-txn-ops = \"128\"").as_str(), "max-txn-ops is not set"));
     assert_eq!(texts[2], (declared("snapshot-count is not set").as_str(), "snapshot-count = \"77\""));
-    // Declared options are compared with the spec, and an interrupted run may have changed the rest.
+    // Declared options are compared with the spec. An interrupted run hides no change that it has not made.
     let declared = DriftScenario {
         situation: now.situation.clone().setting("snapshot-count", "77").setting("max-txn-ops", "128"),
         ..now
@@ -266,7 +266,7 @@ fn manual_changes_are_reported() {
     assert_eq!(declared.drift().findings.iter().filter(|finding| finding.rule == Check::OptionsUnchanged).count(), 0);
     let interrupted = declared.last_run(RunOutcome::Interrupted { signal: "SIGINT".to_owned() }).drift();
     assert!(
-        interrupted.findings.iter().all(|finding| finding.rule != Check::UnitUnchanged),
+        interrupted.findings.iter().any(|finding| finding.rule == Check::UnitUnchanged),
         "{:?}",
         interrupted.findings
     );
@@ -524,17 +524,12 @@ fn an_unfinished_run_is_reported_until_the_cluster_matches_the_spec() {
     let under_way = half().last_run(RunOutcome::UnderWay);
     under_way.assert_findings(&rest);
     assert!(under_way.drift().under_way.is_some());
-    // The user finished the run manually, or declared the old version again. The run's changes to units and options are
-    // unknown until they are accepted.
+    // The user finished the run manually, or declared the old version again.
     let mut since = scenario(healthy("3.2.32").with_progress(|_| ())).last_run(failed());
     since.assert_findings(&[Check::RunFinished]);
-    let is_skipped = |result: &&crate::drift::CheckResult| {
-        matches!(result.outcome, Outcome::NotMade { .. }) && result.member.is_some()
-    };
-    assert!(since.drift().checks.iter().any(|result| is_skipped(&result) && result.check == Check::OptionsUnchanged));
     let approved = since.memory.as_left.take().unwrap().after(Some("20260101T000000Z-a".to_owned()));
     since.memory.as_left = Some(approved);
-    assert!(since.drift().is_none() && !since.drift().checks.iter().any(|result| is_skipped(&result)));
+    assert!(since.drift().is_none());
     let mut unreadable = half();
     unreadable.memory.last_run = Err("permission denied".to_owned());
     unreadable.assert_findings(&rest);

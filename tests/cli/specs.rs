@@ -195,6 +195,7 @@ fn every_example_is_valid_and_formatted() {
             "containers",
             "create-systemd",
             "drift",
+            "environments",
             "fleet",
             "github-actions",
             "inventory",

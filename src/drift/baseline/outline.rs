@@ -107,7 +107,10 @@ pub(super) fn lines(text: &str, knowledge: &Knowledge) -> Vec<String> {
         Regex::new(&format!(r"(?<before>^|[\s=])(?:{assignment}|{argument})")).expect("a valid pattern")
     });
     let without_option = |found: &Captures<'_>| match option_name(&found[0][found["before"].len()..]) {
-        name if name == ARCH_OPTION || knowledge.flag(&name).is_some() => found["before"].to_owned(),
+        // A single letter is far more likely an option of the container engine.
+        name if name == ARCH_OPTION || (name.len() > 1 && knowledge.flag(&name).is_some()) => {
+            found["before"].to_owned()
+        }
         _ => found[0].to_owned(),
     };
     let outline = |line: &str| {

@@ -174,9 +174,10 @@ fn places_member(name: &str) -> bool {
         || OF_TLS.iter().any(|suffix| name.ends_with(suffix))
 }
 
-/// Also true for the options that an upgrade or a downgrade sets by itself, because the cluster needs them.
+/// Also true for other URLs, which probes may use, and for the options that an upgrade or a downgrade sets by itself, because the cluster needs them.
 fn is_left_to_a_person(name: &str, knowledge: &Knowledge) -> bool {
     places_member(name)
+        || name.ends_with("-urls")
         || name == ARCH_OPTION
         || v2_api_option(knowledge) == Some(name)
         || knowledge.rungs().iter().filter_map(Rung::compatibility_option).any(|option| option == name)

@@ -311,8 +311,8 @@ catalogue! {
         harmless "The run does not depend on it, and `reboot` refuses it.",
         "A member's unit should start when its host boots.",
         "Otherwise the member would stay down if its host rebooted during a run.",
-        ["Enable the unit with systemctl enable. ", quorate!("apply"),
-         " does that if quorate has created the cluster, or with settings = \"rewrite\"."];
+        ["Enable the unit with systemctl enable. In a created cluster, or with settings = \"rewrite\", run ",
+         quorate!("apply"), " instead."];
     MemberInUnit: "member-in-unit", plan Refusal, drift Warning Undeclared,
         "A member must be run by the declared unit.",
         "quorate stops the member by stopping the unit.",

@@ -83,7 +83,7 @@ refuse_existing() {
         case $1 in /*) shift 2 && continue ;; esac
         digest "$2"
         wanted=$digest
-        [ -n "$wanted" ] || refuse missing "$2 does not exist"
+        [ -n "$wanted" ] || [ "$1" = etcdutl ] || refuse missing "$2 does not exist"
         if [ "$ours" = no ] && { [ -e "$bin/$1" ] || [ -L "$bin/$1" ]; }; then
             digest "$bin/$1"
             # Leave an existing tool, such as etcdctl, in place.
@@ -107,6 +107,7 @@ create_file() { # PATH TEXT
 }
 
 create_program() { # NAME SOURCE
+    [ -e "$2" ] || return 0
     [ "$ours" = yes ] || [ ! -f "$bin/$1" ] || return 0
     must "copying $2 to $bin/$1" install_program "$2" "$bin/$1"
 }

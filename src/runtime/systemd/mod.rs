@@ -21,8 +21,8 @@ use crate::spec::model::Runtime;
 
 const UNIT_DIR: &str = "/etc/systemd/system";
 
-/// The programs that are installed in a systemd member's binary directory.
-const PROGRAMS: [&str; 2] = ["etcd", "etcdctl"];
+/// The programs that are installed in a systemd member's binary directory. Old releases have no `etcdutl`.
+const PROGRAMS: [&str; 3] = ["etcd", "etcdctl", "etcdutl"];
 
 pub(super) struct SystemdMember<'a> {
     pub host: &'a Host,

@@ -94,7 +94,7 @@ fn observed(members: Vec<Vec<TlsFile>>, declared: &str, allow_ca_merge: bool) ->
 }
 
 pub(crate) fn of_another_ca() -> Observed {
-    observed(running("c/c"), "a", false)
+    observed(running("c/c"), "ac", false)
 }
 
 fn refused(members: Vec<Vec<TlsFile>>, declared: &str, allow_ca_merge: bool) -> Vec<String> {

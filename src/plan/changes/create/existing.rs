@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::compaction;
 use super::member::{create_spec, is_token_of, token_prefix};
 use crate::facts::inventory::MemberView;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
@@ -48,7 +49,7 @@ fn own_token<'a>(cluster: &Cluster, args: &'a [String]) -> Option<&'a str> {
     token.filter(|token| token.starts_with(&token_prefix(cluster)))
 }
 
-/// Returns whether the member has exactly the arguments that quorate would give it.
+/// Returns whether the member has exactly the arguments that quorate would give it, apart from an undeclared compaction.
 fn has_generated_args(cluster: &Cluster, view: &MemberView, args: &[String]) -> bool {
     // Each creation has its own token.
     let Some(token) = own_token(cluster, args) else { return false };
@@ -57,6 +58,11 @@ fn has_generated_args(cluster: &Cluster, view: &MemberView, args: &[String]) -> 
         token.clone_into(&mut spec.token);
         member_args(&spec).ok()
     };
+    let is_default = |argument: &&String| {
+        let name = argument.trim_start_matches('-').split('=').next().unwrap_or_default();
+        compaction::is_undeclared(&cluster.settings) && compaction::OPTIONS.contains(&name)
+    };
+    let args: Vec<String> = args.iter().filter(|argument| !is_default(argument)).cloned().collect();
     cluster.runtime.is_managed()
         && cluster.present_member(&view.name).and_then(expected).is_some_and(|expected| expected == args)
 }

@@ -33,10 +33,15 @@ pub fn after_restart(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowled
     let declared = cluster.settings.get(QUOTA_OPTION).map(String::as_str);
     let quota = |member: &SurveyedMember<'_>| {
         let facts = at_start(member.facts()?);
-        let quota = effective_quota(declared.or(configured_quota(&facts)), &cluster.version, knowledge)?;
+        let value = declared.or(reverted(member)).or(configured_quota(&facts));
+        let quota = effective_quota(value, &cluster.version, knowledge)?;
         Some((member.view.name.clone(), quota))
     };
     survey.members.iter().filter_map(quota).collect_map()
+}
+
+fn reverted<'a>(member: &SurveyedMember<'a>) -> Option<&'a str> {
+    member.view.host.known()?.vitals.reverts.options.get(QUOTA_OPTION).map(String::as_str)
 }
 
 /// Returns whether every serving member's database fits these quotas.
@@ -46,8 +51,8 @@ pub fn all_fit(survey: &Survey<'_>, quotas: &BTreeMap<MemberName, Bytes>) -> boo
         .all(|(view, etcd)| etcd.db_size.zip(quotas.get(&view.name)).is_none_or(|(size, quota)| has_room(size, *quota)))
 }
 
-/// Refuses to lower a member's quota to one that its database does not fit, whether the spec declares it or an edit of the
-/// member's files waits for a restart.
+/// Refuses to lower a member's quota to one that its database does not fit, whether the spec declares it, the plan reverts it,
+/// or an edit of the member's files waits for a restart.
 pub fn check_lowered(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings: &mut Findings) {
     let Input { cluster, knowledge, .. } = *input;
     let is_declared = cluster.settings.contains_key(QUOTA_OPTION);
@@ -66,8 +71,10 @@ pub fn check_lowered(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, 
         if is_declared {
             too_large = too_large.max(Some((size, quota)));
         } else if path.left.contains(name) {
-            let subject = format!("the next start of {name} has");
-            let place = "on its host or in `settings`";
+            let (subject, place) = match reverted(member) {
+                Some(_) => (format!("without its undeclared option, {name} would have"), "in `settings`"),
+                None => (format!("the next start of {name} has"), "on its host or in `settings`"),
+            };
             findings.rule(PlanRule::QuotaRoom).member(member.view).refuse(too_small(&subject, quota, size, place));
         }
     }

@@ -37,7 +37,7 @@ pub(super) fn cause(check: Check) -> Drifted {
         Check::ReleaseExposure => with(healthy("3.5.33"), |case| case.policy.releases = ExposurePolicy::Warn),
         Check::ToolsAsDeclared => {
             let tool = || ToolFile::Binary { version: Some(version("3.5.33")), has_previous: false };
-            let tools = Some(Ok(Tools { etcdctl: tool(), etcdutl: ToolFile::Absent }));
+            let tools = Some(Ok(Tools { etcdctl: tool(), etcdutl: ToolFile::Wrapper }));
             let outdated = adopted().every_facts(|facts| facts.binary.tools.clone_from(&tools));
             outdated.declared(|cluster| cluster.tools = ToolPolicy::Update).into()
         }

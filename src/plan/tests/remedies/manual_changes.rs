@@ -5,6 +5,7 @@ use super::{Drifted, by_hand, shows};
 use crate::drift::Check;
 use crate::plan::tests::builders::*;
 use crate::spec::model::SettingsPolicy;
+use crate::units::Bytes;
 
 /// Returns the arguments that the plan leaves each member with, or `None` if it restarts none.
 fn arguments_after(drifted: &Drifted) -> Option<Vec<String>> {
@@ -52,4 +53,12 @@ fn an_empty_value_removes_an_option_of_the_owner() {
     let drifted = Drifted::from(editable().started_with("--max-txn-ops=256").setting("max-txn-ops", ""));
     let arguments = arguments_after(&drifted).unwrap();
     assert!(!arguments.iter().any(|argument| argument.contains("max-txn-ops")), "{arguments:?}");
+}
+
+#[test]
+fn a_quota_that_was_raised_by_hand_stays_while_the_database_needs_it() {
+    let large = editable().every_etcd(|etcd| etcd.db_size = Some(Bytes::mebi(3000)));
+    let raised = by_hand(large, |it| it.started_with("--quota-backend-bytes=8000000000"));
+    let refusals = raised.plan().unwrap_err();
+    assert!(refusals.iter().all(|refusal| refusal.rule == "quota-room"), "{refusals:?}");
 }

@@ -5,7 +5,10 @@
 unit=/etc/systemd/system/etcd.service
 environment=/etc/default/etcd
 rewriting=(-var settings_policy=rewrite)
-variables() { on_host "$1" "tr '\\0' '\\n' </proc/\$(systemctl show -P MainPID etcd.service)/environ"; }
+# Prints the arguments and the variables of the running member, both spelled as variables.
+variables() {
+  on_host "$1" "cd /proc/\$(systemctl show -P MainPID etcd.service) && cat cmdline environ" | tr '\0a-z-' '\nA-Z_'
+}
 
 # by_hand HOST COMMAND
 by_hand() {
@@ -72,7 +75,7 @@ rest_only_in_full_suite
 
 log "deleting an entry removes only what quorate has set, and an empty value removes any option"
 run_expect 0 quorate apply -auto-approve "${rewriting[@]}" -var 'settings={"snapshot-count":"5000"}'
-assert_contains "$(variables h3)" ETCD_SNAPSHOT_COUNT=5000
+assert_contains "$(variables h3)" SNAPSHOT_COUNT=5000
 rm -r "$SPEC/.quorate"
 run_expect 0 quorate apply -auto-approve "${rewriting[@]}"
 assert_not_contains "$(variables h3)" SNAPSHOT_COUNT

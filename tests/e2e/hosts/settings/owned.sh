@@ -76,9 +76,10 @@ for host in h1 h2 h3; do assert_not_contains "$(started_with "$host")" snapshot-
 
 rest_only_in_full_suite
 
-log "a new cluster gives doctor no cause for a warning about compaction"
+log "doctor finds nothing in how the members are set up"
 quorate doctor -json >"$WORK/doctor" || (($? == 2))
-assert_no_output "the findings" jq -r '.. | objects | select(.check == "compaction" and .severity != null)' "$WORK/doctor"
+assert_no_output "the findings" jq -r '.doctor.findings[].check |
+  select(IN("wal-fsync", "backend-commit", "round-trip", "elections", "slow-applies", "backup-recent") | not)' "$WORK/doctor"
 
 log "an upgrade reverts in the same pass"
 on_host h1 "sed -i s/^Restart=.*/Restart=no/ $unit"
