@@ -49,7 +49,7 @@ impl ManualChange {
         if !self.is_on_member(client) {
             return Err(FailureKind::Setup.because(format!("{self} has found nothing to edit")));
         }
-        if matches!(self.tweak, Tweak::Profiling | Tweak::Compaction) {
+        if self.tweak.is_option() {
             hosts.kill(self.slot)?;
             hosts.start_member(self.slot)?;
             let _ = shell::retry(SECONDS_TO_CONFIRM, || client.healthy_endpoint(self.slot).ok_or(()));
@@ -115,6 +115,19 @@ impl ManualChange {
 }
 
 impl Walk<'_> {
+    /// Returns the changes that the declared members must not have unnoticed. A new member may get the options of any other.
+    fn unaccepted_changes(&self) -> Vec<ManualChange> {
+        let is_followed = |change: &ManualChange| {
+            let is_unaccepted_option = change.tweak.is_option() && !self.accepted_tweaks.contains(&change.tweak);
+            let is_source = |made: &ManualChange| is_unaccepted_option && made.tweak == change.tweak;
+            self.manual_changes.iter().any(|made| made == change || is_source(made))
+        };
+        let tweaks = Tweak::all(self.client.hosts.is_adopted());
+        let present = self.spec.with_presence(Presence::Present).into_iter();
+        let possible = present.flat_map(|slot| tweaks.iter().map(move |&tweak| ManualChange { slot, tweak }));
+        possible.filter(is_followed).collect()
+    }
+
     /// Returns the changes that `drift` must report now.
     pub fn changes_in_effect(&mut self) -> Vec<ManualChange> {
         let hosts = self.client.hosts;
@@ -122,13 +135,13 @@ impl Walk<'_> {
         // A member that comes back after its removal gets new files.
         self.manual_changes
             .retain(|change| present.contains(&change.slot) || hosts.running_binary(change.slot).is_some());
-        let is_in_effect = |change: &ManualChange| present.contains(&change.slot) && change.is_in_effect(self.client);
-        self.manual_changes.iter().copied().filter(is_in_effect).collect()
+        self.unaccepted_changes().into_iter().filter(|change| change.is_in_effect(self.client)).collect()
     }
 
     /// The state has a new baseline, or that of another time.
     pub fn forget_acceptable_changes(&mut self) {
-        self.manual_changes.retain(|change| !change.can_be_accepted(self.client));
+        let accepted = self.manual_changes.extract_if(.., |change| change.can_be_accepted(self.client));
+        self.accepted_tweaks.extend(accepted.map(|change| change.tweak));
     }
 
     /// Returns `None` if `drift` cannot check the cluster.
@@ -156,10 +169,8 @@ impl Walk<'_> {
 
     /// A successful `apply` must have shown each change that it leaves.
     pub fn check_reverted_or_shown(&self, apply: &Ran) -> Checked {
-        let present = self.spec.with_presence(Presence::Present);
-        let is_left = |change: &&ManualChange| present.contains(&change.slot) && change.is_on_member(self.client);
-        let is_hidden = |change: &&ManualChange| !change.is_shown_by(apply) || apply.says("No changes.");
-        match self.manual_changes.iter().filter(is_left).find(is_hidden) {
+        let is_hidden = |change: &ManualChange| !change.is_shown_by(apply) || apply.says("No changes.");
+        match self.unaccepted_changes().into_iter().filter(is_hidden).find(|change| change.is_on_member(self.client)) {
             Some(change) => Err(FailureKind::FalseClaim.because(format!("apply leaves {change} without saying so"))),
             None => Ok(()),
         }

@@ -146,6 +146,10 @@ pub enum Tweak {
 }
 
 impl Tweak {
+    pub fn is_option(self) -> bool {
+        matches!(self, Self::Profiling | Self::Compaction)
+    }
+
     pub fn all(is_adopted: bool) -> &'static [Self] {
         match is_adopted {
             true => &[Self::Profiling, Self::UnitEdited, Self::UnitDisabled],

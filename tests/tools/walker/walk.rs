@@ -19,7 +19,7 @@ use crate::manual::ManualChange;
 use crate::neighbor::Neighbor;
 use crate::quorate::{Quorate, RUN_STARTED, Ran};
 use crate::spec::{Spec, VERSIONS};
-use crate::steps::{Cut, HandChange, Route, Step};
+use crate::steps::{Cut, HandChange, Route, Step, Tweak};
 use crate::{Checked, Failure, FailureKind, pki, shell};
 
 const MAX_STALL: Duration = Duration::from_secs(5);
@@ -96,6 +96,8 @@ pub struct Walk<'a> {
     pub has_lost_state: bool,
     /// Those that nobody has accepted. A reverted one stays here, because a rollback may bring it back.
     pub manual_changes: BTreeSet<ManualChange>,
+    /// The kinds of manual changes that a baseline may have.
+    pub accepted_tweaks: BTreeSet<Tweak>,
     /// The team has changed a member by hand, or replaced the state. Until then, it has nothing to accept.
     pub has_bypassed_state: bool,
     /// The copies of the checkout from before each edit, oldest first.
@@ -143,6 +145,7 @@ impl Walk<'_> {
                 identity: None,
                 has_lost_state: false,
                 manual_changes: BTreeSet::new(),
+                accepted_tweaks: BTreeSet::new(),
                 has_bypassed_state: false,
                 stale_checkouts: Vec::new(),
                 earlier_specs: Vec::new(),
