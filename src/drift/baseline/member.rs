@@ -82,8 +82,8 @@ impl MemberBaseline {
         cluster: &Cluster,
         image: Option<&str>,
     ) -> Self {
-        if written.is_some_and(|written| written.is_created) {
-            return now.clone();
+        if let Some(written) = written.filter(|written| written.is_created) {
+            return written.inherited.taken_out_of(now.clone());
         }
         let mut next = self.clone();
         next.advance_options(now, written, cluster);
@@ -129,11 +129,15 @@ impl MemberBaseline {
         let by_spec =
             cluster.settings.iter().filter(|(name, declared)| is_as_declared(name, value(name).as_deref(), declared));
         for name in by_runs.chain(by_spec.map(|(name, _)| name)) {
-            match value(name) {
-                Some(value) => self.options.insert(name.clone(), value),
-                None => self.options.remove(name),
-            };
+            self.set_option(name, value(name));
         }
+    }
+
+    pub(super) fn set_option(&mut self, name: &str, value: Option<String>) {
+        match value {
+            Some(value) => self.options.insert(name.to_owned(), value),
+            None => self.options.remove(name),
+        };
     }
 }
 

@@ -6,6 +6,7 @@
 
 mod member;
 mod outline;
+mod unaccepted;
 mod written;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) use member::MemberBaseline;
 pub(super) use outline::Outline;
 use serde::{Deserialize, Serialize};
+use unaccepted::Unaccepted;
 use written::Written;
 
 use crate::drift::Check;
@@ -26,6 +28,7 @@ use crate::health::causes::{FailedCommand, healthy_profile};
 use crate::health::identity::forks::is_at_declared_addresses;
 use crate::knowledge::Knowledge;
 use crate::plan::model::Plan;
+use crate::plan::preconditions::preparation::settings::at_start;
 use crate::spec::model::{Cluster, Connection, DriftPolicy, Member};
 use crate::units::{ClusterId, ClusterName, MemberName, Sha256, Timestamp};
 
@@ -35,6 +38,9 @@ pub struct Baseline {
     /// What runs have set out to write, until an observation after a successful one has moved it into `members`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     written: BTreeMap<MemberName, Written>,
+    /// The manual changes that runs have found on each member, also those that are reverted by now.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    unaccepted: BTreeMap<MemberName, Unaccepted>,
     /// The latest run after which `apply` has found nothing left to do, or that has succeeded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     after_run: Option<String>,
@@ -147,6 +153,7 @@ impl Baseline {
     pub fn renewed(&self, inventory: &Inventory, knowledge: &Knowledge) -> Self {
         let mut next = self.clone();
         for member in Survey::from_inventory(inventory).members.iter().filter(|member| member.etcd().is_some()) {
+            next.unaccepted.remove(&member.view.name);
             next.replace(
                 &member.view.name,
                 MemberBaseline::observe(member, member.facts(), inventory.taken_at, knowledge),
@@ -156,9 +163,33 @@ impl Baseline {
     }
 
     /// Records what the plan will write, in addition to what unfinished runs may have written.
-    pub(crate) fn expecting(mut self, plan: &Plan, inventory: &Inventory, knowledge: &Knowledge) -> Self {
-        for member in &Survey::from_inventory(inventory).members {
-            self.written.entry(member.view.name.clone()).or_default().add(plan, member, knowledge);
+    pub(crate) fn expecting(
+        mut self,
+        cluster: &Cluster,
+        plan: &Plan,
+        inventory: &Inventory,
+        knowledge: &Knowledge,
+    ) -> Self {
+        let survey = Survey::from_inventory(inventory);
+        let mut on_any_member = Unaccepted::default();
+        for member in &survey.members {
+            let facts = member.facts().map(at_start);
+            let now = MemberBaseline::observe(member, facts.as_deref(), inventory.taken_at, knowledge);
+            let Some(accepted) = self.entry(cluster, member, &now) else { continue };
+            let changes = Unaccepted::between(&accepted, &now);
+            on_any_member.extend(&changes);
+            self.unaccepted.entry(member.view.name.clone()).or_default().extend(&changes);
+        }
+        self.unaccepted.retain(|_, changes| !changes.is_empty());
+        for member in &survey.members {
+            let written = self.written.entry(member.view.name.clone()).or_default();
+            written.add(plan, member, knowledge);
+            if written.is_created {
+                written.inherited.extend(&on_any_member);
+            }
+            if let Some(changes) = self.unaccepted.get(&member.view.name).filter(|_| plan.way_back().is_some()) {
+                written.leave_out(changes);
+            }
         }
         self.written.retain(|_, written| *written != Written::default());
         self

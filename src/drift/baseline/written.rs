@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::member::options_of;
 use super::outline;
+use super::unaccepted::Unaccepted;
 use crate::facts::inventory::MemberFacts;
 use crate::facts::settings::{FileEdit, SettingsChange};
 use crate::facts::survey::SurveyedMember;
@@ -22,6 +23,9 @@ use crate::units::image::MASK;
 pub(super) struct Written {
     /// All its files are new.
     pub is_created: bool,
+    /// The manual changes of other members, which those files may have too.
+    #[serde(skip_serializing_if = "Unaccepted::is_empty")]
+    pub inherited: Unaccepted,
     /// The values that each option may have by now. `None` means that it is not set.
     pub options: BTreeMap<String, BTreeSet<Option<String>>>,
     pub binaries: BTreeSet<Sha256>,
@@ -105,6 +109,16 @@ impl Written {
             self.removed_lines.extend(old.iter().filter(|line| !new.contains(line)).cloned());
             self.added_lines.extend(new.iter().filter(|line| !old.contains(line)).cloned());
         }
+    }
+
+    pub fn leave_out(&mut self, changes: &Unaccepted) {
+        for (name, values) in &changes.options {
+            if let Some(written) = self.options.get_mut(name) {
+                written.remove(&values.found);
+            }
+        }
+        self.added_lines.retain(|line| !changes.added_lines.contains(line));
+        self.removed_lines.retain(|line| !changes.removed_lines.contains(line));
     }
 
     pub fn edits_files(&self) -> bool {

@@ -93,7 +93,7 @@ fn outline(facts: &MemberFacts, knowledge: &Knowledge) -> Outline {
         "path:",
         "type: Directory",
     ];
-    let is_mount = |line: &str| facts.container.is_some() && OF_MOUNTS.iter().any(|start| line.starts_with(start));
+    let is_mount = |line: &str| !facts.sees_host_paths() && OF_MOUNTS.iter().any(|start| line.starts_with(start));
     let files = facts.files.iter().filter(|file| file.kind != SettingsKind::Environment);
     Outline::of(files.map(|file| (&file.path, &file.text)), knowledge).keeping(|line| !is_mount(line))
 }

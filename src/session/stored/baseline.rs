@@ -16,7 +16,7 @@ impl ClusterHistory<'_> {
     /// Records what a run is about to write, so that it is not taken for a manual change.
     pub(in crate::session) fn expect_changes(&self, plan: &Plan, inventory: &Inventory) {
         let before = self.baseline().unwrap_or_default();
-        self.save_baseline(&before, &before.clone().expecting(plan, inventory, &self.modules.knowledge));
+        self.save_baseline(&before, &before.clone().expecting(self.cluster, plan, inventory, &self.modules.knowledge));
     }
 
     /// Records that the runs so far have ended, and moves what they have written into the baseline.

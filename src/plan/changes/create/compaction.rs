@@ -29,9 +29,12 @@ pub(in crate::plan) fn set_as_in(spec: &mut CreateSpec, inventory: &Inventory, k
     if !spec.runtime.is_managed() || !is_undeclared(&spec.settings) {
         return;
     }
-    let Some(model) = inventory.members.iter().find_map(|view| view.host.known()?.member.as_ref()) else {
+    let mut hosts = inventory.members.iter().filter_map(|view| view.host.known());
+    let Some((model, reverts)) = hosts.find_map(|host| Some((host.member.as_ref()?, &host.vitals.reverts))) else {
         return set_default(spec, knowledge);
     };
-    let options = OPTIONS.iter().filter_map(|name| model.option(name));
-    spec.settings.extend(options.map(|option| (option.name.clone(), option.value.clone())));
+    for name in OPTIONS {
+        let value = reverts.options.get(name).or(model.option(name).map(|option| &option.value));
+        spec.settings.extend(value.filter(|value| !value.is_empty()).map(|value| (name.to_owned(), value.clone())));
+    }
 }
