@@ -8,13 +8,15 @@ use crate::units::{Problem, RuleId};
 
 /// Adds a warning for each finding that the plan does not repair. `input.inventory` has the reverts that it was made with.
 pub(crate) fn add_to_plan(plan: &mut Plan, input: &Input<'_>, extras: &Extras<'_>) {
-    let is_idle = plan.steps_of_all_stages().next().is_none();
+    // A plan that is empty or ends early does not get to the repair.
+    let is_incomplete =
+        plan.steps_of_all_stages().next().is_none() || plan.differences_left > 0 || plan.precedes_refusal;
     let named: Vec<_> = plan.warnings.iter().map(|note| (note.rule.clone(), note.member.clone())).collect();
     for finding in find(input, extras).findings {
         let host = finding.member.as_ref().and_then(|name| input.inventory.member(name)?.host.known());
         let stays = match finding.rule.remedy() {
             Remedy::Repairs => false,
-            Remedy::RepairsIf(_) => is_idle,
+            Remedy::RepairsIf(_) => is_incomplete,
             Remedy::Reverts(_) => host.is_none_or(|host| !manual::is_reverted(&finding, &host.vitals.reverts)),
             Remedy::Leaves(_) => true,
         };

@@ -40,10 +40,11 @@ pub fn without_credentials(text: &str) -> String {
         let assigned = format!(r"(?<assigned>{name}(?:=|: +(?:Bearer +|Basic +)?)){value}");
         let as_next_word = format!(r"(?<option>-{name} +){value}");
         let in_manifest = format!(r"(?<variable>name: {name}\s+value: ).*");
+        let login = r#"(?<login>(?:^|\s)(?:-u *|--(?:proxy-)?user[ =]+)["']?[A-Za-z][^\s:"']*:)[^\s"']+"#;
         // The pattern is constant, and the tests compile it.
-        Regex::new(&format!("{in_manifest}|{assigned}|{as_next_word}")).expect("a valid pattern")
+        Regex::new(&format!("{in_manifest}|{assigned}|{as_next_word}|{login}")).expect("a valid pattern")
     });
-    let replacement = format!("${{variable}}${{assigned}}${{option}}{HIDDEN}");
+    let replacement = format!("${{variable}}${{assigned}}${{option}}${{login}}{HIDDEN}");
     CREDENTIAL.replace_all(&without_secrets(text), replacement).into_owned()
 }
 
@@ -74,6 +75,8 @@ mod tests {
             "SetCredential=%",
             "ExecStartPre=/usr/bin/curl -H 'Authorization: Bearer %' http://registry",
             "ExecStartPre=/usr/bin/enroll --token % --quiet",
+            "ExecStartPost=/usr/bin/curl -u admin:% http://registry",
+            "ExecStartPost=/usr/bin/etcdctl --user=root:% endpoint health",
             "    - name: VAULT_TOKEN\n      value: %",
         ] {
             assert_eq!(without_credentials(&line.replace('%', "hunter2")), line.replace('%', HIDDEN));

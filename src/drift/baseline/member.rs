@@ -1,6 +1,6 @@
 //! One member's entry in the drift baseline.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -35,6 +35,12 @@ pub(in crate::drift) struct MemberBaseline {
     /// The member's peer URLs in the cluster's member list.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub peer_urls: Vec<String>,
+    /// It comes from a first observation, which no person has accepted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unreviewed: bool,
+    /// The options that the spec has declared since. They are the spec's, and not accepted manual changes.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    declared: BTreeSet<String>,
 }
 
 impl MemberBaseline {
@@ -56,7 +62,19 @@ impl MemberBaseline {
             environment_unread: facts.is_none_or(|facts| facts.environment_unread && facts.config_file.is_none()),
             binary: member.etcd().map(|etcd| etcd.server_version.clone()).zip(member.running_sha256()),
             peer_urls: peer_urls(member),
+            is_unreviewed: true,
+            declared: BTreeSet::new(),
         }
+    }
+
+    #[must_use]
+    pub(super) fn accepted(self) -> Self {
+        Self { is_unreviewed: false, ..self }
+    }
+
+    /// Whether a person has accepted that the member has this option, which then stays even in a cluster that quorate owns.
+    pub fn keeps_option(&self, name: &str) -> bool {
+        !self.is_unreviewed && self.options.contains_key(name) && !self.declared.contains(name)
     }
 
     pub(super) fn is_same(&self, other: &Self) -> bool {
@@ -87,6 +105,9 @@ impl MemberBaseline {
         }
         let mut next = self.clone();
         next.advance_options(now, written, cluster);
+        if !self.is_unreviewed {
+            next.declared.extend(cluster.settings.keys().cloned());
+        }
         if self.unit_sha256.is_none() || (self.outline.is_none() && self.unit_sha256 == now.unit_sha256) {
             next.unit_sha256 = now.unit_sha256;
             next.outline.clone_from(&now.outline);

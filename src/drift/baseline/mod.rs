@@ -156,7 +156,7 @@ impl Baseline {
             next.unaccepted.remove(&member.view.name);
             next.replace(
                 &member.view.name,
-                MemberBaseline::observe(member, member.facts(), inventory.taken_at, knowledge),
+                MemberBaseline::observe(member, member.facts(), inventory.taken_at, knowledge).accepted(),
             );
         }
         next

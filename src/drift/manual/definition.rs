@@ -22,15 +22,14 @@ pub(super) fn check(subject: &Subject<'_>, compared: &Result<Compared, NotMade>,
         (None, None) => return Err(NotMade::unknown("its unit or manifest was not observed")),
     };
     let changed = if host.pod.is_some() { "the manifest" } else { "the unit or one of its drop-ins" };
-    if let Some(diff) = against_template(subject, check, reverts) {
+    let is_accepted =
+        |Compared { then, now }: &Compared| !then.is_unreviewed && then.has_other_definition(now) == Some(false);
+    if !compared.as_ref().is_ok_and(is_accepted)
+        && let Some(diff) = against_template(subject, check, reverts)
+    {
         let problem = Problem::new(format!("{name} as quorate writes it"), format!("{changed} has changed"));
-        let fix = fix!(
-            "run ",
-            quorate!("apply"),
-            " to revert the change. To keep it, add ",
-            format!("\"{}\"", check.name()),
-            " to `ignore` in the `drift` block"
-        );
+        let fix =
+            fix!("run ", quorate!("apply"), " to revert it, or ", quorate!("apply", "-refresh-only"), " to keep it");
         return one(Some(Problem { diff, ..problem.fix(fix) }));
     }
 
@@ -72,9 +71,11 @@ fn against_template(subject: &Subject<'_>, check: Check, reverts: &mut Reverts) 
     if diff.is_empty() && (!has_added_drop_in || reverts.options.is_empty()) {
         return None;
     }
-    // A plan has the lines that it removes.
-    let removes_secret = diff.iter().any(|line| line.starts_with('+') && line.contains(HIDDEN));
-    if removes_secret || change_between(&current, &restored).is_err() {
+    // A plan has the lines that it removes. Without its dependency on a mount, the member could start without its disk.
+    let must_stay = |line: &str| line.contains(HIDDEN) || line.starts_with("RequiresMountsFor=");
+    if diff.iter().filter_map(|line| line.strip_prefix('+')).any(must_stay)
+        || change_between(&current, &restored).is_err()
+    {
         return None;
     }
     reverts.definition = Some(source);

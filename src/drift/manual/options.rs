@@ -86,6 +86,7 @@ fn find(subject: &Subject<'_>, facts: &MemberFacts, compared: Option<&Compared>)
             knowledge.flag(name).is_some()
                 && !is_left_to_a_person(name, knowledge)
                 && !compaction::OPTIONS.contains(&name)
+                && !compared.is_some_and(|compared| compared.then.keeps_option(name))
         };
         names.into_iter().filter(|name| is_owned(name)).for_each(|name| expect(name, "", Reference::Spec));
     }
@@ -216,16 +217,14 @@ impl OptionChange {
         let is_revertible = !matches!(self.reference, Reference::Baseline { is_revertible: false, .. });
         let could_revert =
             is_revertible && cluster.rollout.settings == SettingsPolicy::Keep && cluster.runtime.has_hosts();
-        match (self.reference, is_reverted) {
-            (Reference::Spec, true) => fix!("run ", quorate!("apply"), " to remove it, or declare it in `settings`"),
-            (Reference::Spec, false) => fix!("remove it from the member's configuration, or declare it in `settings`"),
-            (_, true) => {
+        match is_reverted {
+            true => {
                 fix!("run ", quorate!("apply"), " to revert it, or ", quorate!("apply", "-refresh-only"), " to keep it")
             }
-            (_, false) if could_revert => {
+            false if could_revert => {
                 fix!(REVERT_OR_ACCEPT(), ". With settings = \"rewrite\" in the `rollout` block, quorate reverts it")
             }
-            (_, false) => REVERT_OR_ACCEPT(),
+            false => REVERT_OR_ACCEPT(),
         }
     }
 }

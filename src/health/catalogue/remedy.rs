@@ -6,7 +6,7 @@ use super::Check;
 pub(crate) enum Remedy {
     /// A stage removes the finding. Otherwise the planner refuses, or says why it cannot.
     Repairs,
-    /// A stage removes it in the cases that the text describes. A plan without steps shows it.
+    /// A stage removes it in the cases that the text describes. A plan that is empty or ends early shows it.
     RepairsIf(&'static str),
     /// Each finding is reverted or shown, as the text describes.
     Reverts(&'static str),

@@ -9,7 +9,9 @@ use crate::plan::base::input::Input;
 use crate::plan::base::releases::Pins;
 use crate::plan::base::transition::{Direction, Transition};
 use crate::plan::model::{Action, ClusterOp, Kind, Plan, Refusal, Rung};
-use crate::plan::preconditions::checks::{disk_space, health, hosts, options, quorum, quota, readd, requirements};
+use crate::plan::preconditions::checks::{
+    disk_space, health, hosts, options, quorum, quota, readd, requirements, retention,
+};
 use crate::plan::preconditions::path::downgrade_path;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::backup;
@@ -43,6 +45,7 @@ pub(in crate::plan) fn run_preflight_checks(
     disk_space::check(input, survey, path, release_size, findings);
     options::check(input, path, &survey.members, findings);
     quota::check_lowered(input, survey, path, findings);
+    retention::check(input.cluster, survey, findings);
     quorum::check(input, survey, path, findings);
     // Starting a stopped member can only help.
     if path.left.iter().filter_map(|name| survey.member(name)).any(SurveyedMember::has_process) {

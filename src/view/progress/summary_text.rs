@@ -143,7 +143,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 Kind::Urls => "has its new URLs".to_owned(),
                 Kind::Auth => "has the declared users and roles".to_owned(),
                 Kind::Tools => format!("has the tools of {to}"),
-                Kind::RepairHosts => "has its units and modes repaired".to_owned(),
+                Kind::RepairHosts => "has had the planned repairs".to_owned(),
                 Kind::RestoreKeys => "has the restored keys".to_owned(),
                 Kind::Rollback if !left_on_newer_minor(plan).is_empty() => {
                     format!("has all its members again, but is not back at {to} yet")

@@ -84,12 +84,8 @@ impl ManualChange {
     }
 
     /// Whether only the baseline speaks against it. Any other change differs from the spec, and cannot be accepted.
-    fn can_be_accepted(self, client: Client<'_>) -> bool {
-        match self.tweak {
-            Tweak::Profiling => client.hosts.is_adopted(),
-            Tweak::Compaction | Tweak::UnitEdited => true,
-            Tweak::UnitDisabled => false,
-        }
+    fn can_be_accepted(self) -> bool {
+        !matches!(self.tweak, Tweak::UnitDisabled)
     }
 
     /// Returns the check of `drift` that finds it, and the subject of the finding.
@@ -140,7 +136,7 @@ impl Walk<'_> {
 
     /// The state has a new baseline, or that of another time.
     pub fn forget_acceptable_changes(&mut self) {
-        let accepted = self.manual_changes.extract_if(.., |change| change.can_be_accepted(self.client));
+        let accepted = self.manual_changes.extract_if(.., |change| change.can_be_accepted());
         self.accepted_tweaks.extend(accepted.map(|change| change.tweak));
     }
 
@@ -195,7 +191,7 @@ impl Walk<'_> {
         }
         self.forget_acceptable_changes();
         let findings = self.findings()?.unwrap_or_default();
-        match changes.iter().find(|change| change.can_be_accepted(client) && change.is_among(&findings)) {
+        match changes.iter().find(|change| change.can_be_accepted() && change.is_among(&findings)) {
             Some(change) => Err(FailureKind::FalseClaim.because(format!("-refresh-only has not accepted {change}"))),
             None => Ok(()),
         }

@@ -21,6 +21,7 @@ pub(crate) mod quota;
 pub(crate) mod readd;
 pub(crate) mod requirements;
 pub(crate) mod restart;
+pub(crate) mod retention;
 pub(crate) mod runtimes;
 pub(crate) mod safe_start;
 pub(crate) mod shared_binary;

@@ -1,8 +1,8 @@
-//! Which manual changes of an adopted cluster a plan reverts.
+//! Which manual changes a plan reverts.
 
 use super::causes::editable;
 use super::{Drifted, by_hand, shows};
-use crate::drift::Check;
+use crate::drift::{Baseline, Check};
 use crate::plan::tests::builders::*;
 use crate::spec::model::SettingsPolicy;
 use crate::units::Bytes;
@@ -61,4 +61,20 @@ fn a_quota_that_was_raised_by_hand_stays_while_the_database_needs_it() {
     let raised = by_hand(large, |it| it.started_with("--quota-backend-bytes=8000000000"));
     let refusals = raised.plan().unwrap_err();
     assert!(refusals.iter().all(|refusal| refusal.rule == "quota-room"), "{refusals:?}");
+}
+
+#[test]
+fn a_mode_alone_does_not_turn_hours_of_history_into_revisions() {
+    let hourly = editable().started_with("--auto-compaction-retention=1").setting("auto-compaction-mode", "revision");
+    assert!(unwrapped(&hourly.refused("settings-as-declared")).contains("would count revisions"));
+    assert_eq!(hourly.setting("auto-compaction-retention", "10000").plan().unwrap().member_actions().count(), 3);
+}
+
+#[test]
+fn a_created_cluster_keeps_an_undeclared_option_only_if_a_person_has_accepted_it() {
+    let mut drifted = Drifted::from(editable().managed().started_with("--max-txn-ops=256"));
+    assert_eq!(drifted.findings(Check::OptionsUnchanged).len(), 0);
+    let first_seen = Baseline::default().with_new_members(&drifted.scenario.situation.inventory, &KNOWLEDGE);
+    drifted.scenario.memory.as_left = Some(first_seen);
+    assert_eq!(drifted.findings(Check::OptionsUnchanged).len(), 3);
 }

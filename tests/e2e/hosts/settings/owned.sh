@@ -81,9 +81,16 @@ quorate doctor -json >"$WORK/doctor" || (($? == 2))
 assert_no_output "the findings" jq -r '.doctor.findings[].check |
   select(IN("wal-fsync", "backend-commit", "round-trip", "elections", "slow-applies", "backup-recent") | not)' "$WORK/doctor"
 
+log "an accepted change stays"
+on_host h2 "mkdir -p $unit.d && cat >$unit.d/own.conf" <<<$'[Service]\nNice=1\nEnvironment=ETCD_MAX_TXN_OPS=256'
+restart_by_hand h2
+run_expect 0 quorate apply -refresh-only -auto-approve
+run_expect 0 quorate plan -detailed-exitcode
+
 log "an upgrade reverts in the same pass"
 on_host h1 "sed -i s/^Restart=.*/Restart=no/ $unit"
 restart_by_hand h1
 run_expect 0 quorate apply -auto-approve -var release=3.6.18
 run_expect 0 quorate drift -var release=3.6.18
 assert_ne "$(on_host h1 systemctl show -P Restart etcd.service)" no "the restart policy"
+assert_contains "$(started_with h2)" ETCD_MAX_TXN_OPS=256
