@@ -24,7 +24,7 @@ pub(crate) fn after_change(
         if edit.kind == SettingsKind::ConfigFile {
             config = Some(edit.apply(config.as_ref()?)?);
         } else {
-            change_variables(&mut environment, &edit.hunks);
+            change_variables(&mut environment, &edit.hunks, facts);
         }
     }
     let in_config = match config {
@@ -41,14 +41,28 @@ pub(crate) fn after_change(
     Some(MemberFacts { options, files, args: change.args.clone(), next_start: None, ..facts.clone() })
 }
 
-fn change_variables(environment: &mut Vec<(String, String)>, hunks: &[Hunk]) {
-    for (removed, _) in hunks.iter().flat_map(|hunk| &hunk.old).flat_map(|line| assignments(line)) {
+fn change_variables(environment: &mut Vec<(String, String)>, hunks: &[Hunk], facts: &MemberFacts) {
+    let old = || hunks.iter().flat_map(|hunk| &hunk.old);
+    let new = || hunks.iter().flat_map(|hunk| &hunk.new);
+    // A drop-in with this line hides the variables of the unit file, and its removal brings them back.
+    let is_reset = |line: &String| line.trim() == "Environment=";
+    let (of_old, of_new) = match (old().any(is_reset), new().any(is_reset)) {
+        (false, true) => (variables_of_unit(facts), Vec::new()),
+        (true, false) => (Vec::new(), variables_of_unit(facts)),
+        _ => Default::default(),
+    };
+    for (removed, _) in of_old.into_iter().chain(old().flat_map(|line| assignments(line))) {
         environment.retain(|(name, _)| *name != removed);
     }
-    for (added, value) in hunks.iter().flat_map(|hunk| &hunk.new).flat_map(|line| assignments(line)) {
+    for (added, value) in of_new.into_iter().chain(new().flat_map(|line| assignments(line))) {
         environment.retain(|(name, _)| *name != added);
         environment.push((added, value));
     }
+}
+
+fn variables_of_unit(facts: &MemberFacts) -> Vec<(String, String)> {
+    let lines = facts.files.iter().filter(|file| file.path.ends_with(".service")).flat_map(|file| file.text.lines());
+    lines.filter(|line| line.trim_start().starts_with("Environment=")).flat_map(assignments).collect()
 }
 
 /// Finds etcd's variables in a line of any kind of file: `NAME=value`, or `NAME: value` in a Compose file.

@@ -10,8 +10,6 @@ use crate::units::Version;
 
 pub const ARCH_VARIABLE: &str = "ETCD_UNSUPPORTED_ARCH";
 
-/// The variable's name among a member's options.
-
 /// Returns the architecture, if `version` needs the variable on this host and a start with `facts` would not set it.
 pub fn missing_arch<'a>(
     member: &SurveyedMember<'a>,

@@ -31,7 +31,9 @@ assert_contains "$(first_cause '.evidence[0]')" "unlock.service fails"
 run_expect 1 quorate plan -replace=h3
 assert_contains "$OUT$ERR" unlock.service
 on_host h3 'touch /etc/disk.key && systemctl start unlock'
-apply_spec
+run_expect 0 quorate apply -auto-approve
+run_expect 0 quorate apply -refresh-only -auto-approve
+run_expect 0 quorate plan -detailed-exitcode
 lab_etcdctl endpoint health
 
 rest_only_in_full_suite

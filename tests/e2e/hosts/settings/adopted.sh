@@ -77,7 +77,7 @@ log "deleting an entry removes only what quorate has set, and an empty value rem
 run_expect 0 quorate apply -auto-approve "${rewriting[@]}" -var 'settings={"snapshot-count":"5000"}'
 assert_contains "$(variables h3)" SNAPSHOT_COUNT=5000
 rm -r "$SPEC/.quorate"
-run_expect 0 quorate apply -auto-approve "${rewriting[@]}"
+run_expect 0 quorate apply -auto-approve "${rewriting[@]}" -accept=spec-current
 assert_not_contains "$(variables h3)" SNAPSHOT_COUNT
 assert_contains "$(variables h1)" ETCD_MAX_TXN_OPS=256
 run_expect 0 quorate apply -auto-approve "${rewriting[@]}" -var 'settings={"max-txn-ops":""}'

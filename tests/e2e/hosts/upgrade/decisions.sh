@@ -29,7 +29,12 @@ log "an upgrade does not activate an edit that is in no plan"
 reset_spec
 declare_version 3.5.37
 on_host h2 'echo ETCD_UNSAFE_NO_FSYNC=true >>/etc/default/etcd'
+run_expect 0 quorate plan
+assert_contains "$OUT" "-ETCD_UNSAFE_NO_FSYNC=true"
+sed -i 's/"rewrite"/"keep"/' "$SPEC/cluster.hcl"
 undecided unreviewed-edit quorate apply -auto-approve
+reset_spec
+declare_version 3.5.37
 on_host h2 'sed -i /NO_FSYNC/d /etc/default/etcd'
 
 log "another etcd on the hosts uses the same binary"

@@ -10,6 +10,9 @@ use_process_spec values "release = \"$release\"" 'settings_policy = "rewrite"' '
   'settings = { tls-max-version = "TLS1.2" }'
 run_expect 0 quorate apply -auto-approve
 put_megabyte kept
+# The members keep that option, although the spec no longer has it.
+set_variable settings '{}'
+run_expect 0 quorate apply -refresh-only -auto-approve
 
 # is_refused SETTINGS WORD...: checks that `apply` names these words, and restarts no member.
 is_refused() {

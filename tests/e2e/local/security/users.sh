@@ -45,10 +45,14 @@ as quorate:s3cret-admin user passwd app --interactive=false <<<other >/dev/null
 as quorate:s3cret-admin role grant-permission app read /secret >/dev/null
 drift_has auth-as-declared auth-undeclared
 show_plan
-converge
+run_expect 0 quorate apply -auto-approve
+run_expect 2 quorate plan -detailed-exitcode
+assert_contains "$OUT" auth-undeclared
+assert_not_contains "$OUT" auth-as-declared
 as app:s3cret-one get /app/x >/dev/null
 run_expect 1 as app:s3cret-one get /secret
 assert_contains "$(as quorate:s3cret-admin user list)" stranger
+as quorate:s3cret-admin user delete stranger >/dev/null
 
 rest_only_in_full_suite
 
@@ -57,7 +61,6 @@ run_expect 0 quorate restore -auto-approve "$(quorate backup list -json | jq -r 
 assert_contains "$(tr -s ' \n' ' ' <<<"$OUT")" "if authentication was off then"
 converge
 run_expect 1 lab_etcdctl get /app/x
-as quorate:s3cret-admin user add stranger:anything >/dev/null
 
 log "quorate does not lock itself out"
 declare_block auth 'user "quorate" { state = "absent" }'
@@ -73,6 +76,7 @@ declare_block client 'user = "quorate"' 'password = "s3cret-new"'
 run_expect 0 quorate plan -detailed-exitcode
 
 log "import, and runtime external"
+as quorate:s3cret-new user add stranger:anything >/dev/null
 SPEC=$WORK/external && mkdir "$SPEC"
 export QUORATE_VAR_etcd_password=s3cret-new
 run_expect 0 quorate import -external -etcd-user=quorate \
