@@ -12,6 +12,7 @@ use crate::facts::reverts::Reverts;
 use crate::health::{Judged, NotMade};
 use crate::knowledge::{Knowledge, Replacement, Rung};
 use crate::plan::changes::create::compaction;
+use crate::plan::preconditions::checks::retention;
 use crate::plan::preconditions::identity::declared::dropped_options;
 use crate::plan::preconditions::preparation::settings::{at_start, is_data_location};
 use crate::settings::revert::{ARCH_OPTION, Reverter};
@@ -92,9 +93,11 @@ fn find(subject: &Subject<'_>, facts: &MemberFacts, compared: Option<&Compared>)
     }
     // An upgrade turns the v2 API off in a restart of its own, after it has checked the keys.
     let keeps_minor = facts.binary.version.as_ref().is_some_and(|version| version.minor() == cluster.version.minor());
-    for name in dropped_options(cluster, inventory) {
-        let has_default = cluster.runtime.is_managed() && compaction::is_undeclared(&cluster.settings);
-        if name == compaction::RETENTION && has_default {
+    let dropped = dropped_options(cluster, inventory);
+    let counts_hours = dropped.contains(retention::MODE) || !retention::counts_revisions(facts);
+    let has_default = cluster.runtime.is_managed() && compaction::is_undeclared(&cluster.settings) && counts_hours;
+    for name in dropped {
+        if name == retention::RETENTION && has_default {
             expect(name, compaction::DEFAULT_RETENTION, Reference::Dropped);
         } else if !places_member(name) && (keeps_minor || !is_left_to_a_person(name, knowledge)) {
             expect(name, "", Reference::Dropped);

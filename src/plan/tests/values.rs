@@ -110,7 +110,8 @@ fn a_retention_that_would_never_compact_is_a_warning() {
         |case: Situation, rule: &str| case.plan().unwrap().warnings.iter().any(|note| note.rule.as_str() == rule);
     let by_revision = |case: Situation| case.setting("auto-compaction-mode", "revision");
     assert!(warns(by_revision(running_with("--auto-compaction-retention=1h")), "revisions-are-a-number"));
-    assert!(!warns(by_revision(running_with("--auto-compaction-retention=1000")), "revisions-are-a-number"));
+    let counted = running_with("--auto-compaction-retention=1000").setting("auto-compaction-retention", "1000");
+    assert!(!warns(by_revision(counted), "revisions-are-a-number"));
     let created = by_revision(empty_hosts("3.6.18")).setting("auto-compaction-retention", "1h");
     assert!(warns(created, "revisions-are-a-number"));
 

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use crate::facts::inventory::Inventory;
 use crate::knowledge::Knowledge;
+use crate::plan::preconditions::checks::retention::{MODE, RETENTION};
 use crate::site::CreateSpec;
 
-pub(crate) const RETENTION: &str = "auto-compaction-retention";
-pub(crate) const OPTIONS: [&str; 2] = [RETENTION, "auto-compaction-mode"];
+pub(crate) const OPTIONS: [&str; 2] = [RETENTION, MODE];
 
 /// A bare number means hours in every version.
 pub(crate) const DEFAULT_RETENTION: &str = "1";

@@ -134,7 +134,8 @@ fn as_created(input: &Input<'_>, facts: &mut MemberFacts, model: &MemberName, cr
         }
     }
     if input.cluster.runtime.is_managed() {
-        facts.options.retain(|set| set.source != OptionSource::Argument || wanted.declared.contains_key(&set.name));
+        let is_given = |name: &str| own.iter().any(|option| option.name == name);
+        facts.options.retain(|set| set.source != OptionSource::Argument || is_given(&set.name));
     }
     if facts.has_binary_on_host() {
         facts.binary.path.clone_from(&create.binary_path);

@@ -1,14 +1,19 @@
 //! etcd reads a retention without a unit as hours or as revisions, depending on the mode of compaction.
 
+use crate::facts::inventory::MemberFacts;
 use crate::facts::survey::Survey;
 use crate::plan::base::findings::Findings;
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
 use crate::units::Problem;
 
-const MODE: &str = "auto-compaction-mode";
-const RETENTION: &str = "auto-compaction-retention";
+pub const MODE: &str = "auto-compaction-mode";
+pub const RETENTION: &str = "auto-compaction-retention";
 const BY_REVISION: &str = "revision";
+
+pub fn counts_revisions(facts: &MemberFacts) -> bool {
+    facts.option(MODE).is_some_and(|mode| mode.value == BY_REVISION)
+}
 
 /// Refuses to turn the hours of an undeclared retention into as many revisions, which would discard nearly all history.
 pub fn check(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
@@ -16,7 +21,7 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
         return;
     }
     let members = survey.members.iter().filter_map(|member| member.facts());
-    let mut by_time = members.filter(|facts| facts.option(MODE).is_none_or(|mode| mode.value != BY_REVISION));
+    let mut by_time = members.filter(|facts| !counts_revisions(facts));
     let Some(hours) = by_time.find_map(|facts| facts.option(RETENTION)?.value.parse::<u64>().ok().filter(|it| *it > 0))
     else {
         return;

@@ -111,5 +111,6 @@ assert_contains "$OUT" "h3 on 10.77.0.13: unit-reloaded"
 # shellcheck disable=SC2016 # a name that systemd prints in quotes
 on_host h3 'cd /etc/systemd/system/etcd.service.d && mv x.conf /etc/x && ln -s /etc/x "a b\$.conf" && systemctl daemon-reload'
 run_expect 2 quorate drift -var release=3.2.32
-assert_contains "$OUT" "h1, h3: unit-unchanged"
+assert_contains "$OUT" "h3 on 10.77.0.13: unit-unchanged"
+assert_contains "$OUT" "+User=nosuch"
 assert_not_contains "$OUT" ": unit-reloaded"

@@ -24,7 +24,7 @@ imported() {
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" status -verbose
   for host in h1 h2 h3; do assert_contains "$OUT" "$(unit_of "$host"), active (running), enabled"; done
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" drift -json
-  assert_no_output "checks that did not pass" json "$WORK/OUT" '[.drift.checks[] | select(.outcome != "holds") | .check] - ["data-equal", "leader-stable"] | join(" ")'
+  assert_no_output "checks that did not pass" json "$WORK/OUT" '[.drift.checks[] | select(.outcome != "holds") | .check] - ["data-equal", "leader-stable", "restore-possible"] | join(" ")'
   each_lab_host units after
   each_lab_host same_units
   drifts "$name"

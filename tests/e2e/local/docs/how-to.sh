@@ -189,6 +189,8 @@ run_elsewhere patroni restore#get-the-previous-data-back
 run_elsewhere move-data
 # hosts/members/terraform.sh
 run_elsewhere terraform
+# hosts/settings/adopted.sh
+run_elsewhere drift#keep-a-manual-change
 # local/versions/exposure.sh and local/voters/correct.sh
 run_elsewhere drift#known-flaws-of-a-release troubleshoot#stale-voters
 # local/identity/basic.sh, local/fleet/basic.sh and team.sh, and local/specs/inventory.sh
