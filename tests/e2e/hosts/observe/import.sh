@@ -86,7 +86,7 @@ imported_without_root() {
 # Each member is stopped, changed and started under its own unit, and its host is locked by that unit name. Holding one
 # of these locks blocks other runs from the whole cluster.
 upgraded() {
-  local host lock
+  local host lock word
   # The first import named one host. Naming all of them gives the same units.
   run_expect 0 "${IN_NET[@]}" "$QUORATE" import "-ssh-config=$LAB_DIR/ssh_config" -out=- 10.77.0.11 10.77.0.12 10.77.0.13
   for host in h1 h2 h3; do assert_contains "$OUT" "unit = \"$(unit_of "$host")\""; done
@@ -98,7 +98,9 @@ upgraded() {
   assert_contains "$ERR" "$lock"
   on_host h2 systemctl stop holder
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" apply -auto-approve
-  run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" plan -detailed-exitcode
+  # The upgrade has not accepted the manual changes.
+  run_expect 2 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" plan -detailed-exitcode
+  for word in "Nothing to apply" unit-enabled unit-unchanged; do assert_contains "$OUT" "$word"; done
   for host in h1 h2 h3; do
     assert_eq "$(on_host "$host" "systemctl is-active $(unit_of "$host")")" active "$(unit_of "$host")"
   done

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A manual change to an adopted cluster stays a finding until a person accepts it, or the spec lets apply revert it.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 
 unit=/etc/systemd/system/etcd.service
