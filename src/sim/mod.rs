@@ -114,7 +114,7 @@ pub struct Trial {
     pub checks_aborts: bool,
     /// Whether the first new release makes every member that runs it raise NOSPACE, until the faults are over.
     pub raises_no_space: bool,
-    /// Whether somebody has disabled a unit, and the spec lets `apply` revert that.
+    /// Whether a unit was disabled by hand, and the spec lets `apply` revert that.
     pub reverts: bool,
 }
 
