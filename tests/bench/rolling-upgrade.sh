@@ -8,8 +8,12 @@
 # MEGABYTES, the members start with that much data, and each one's downtime is measured too. That needs
 # 3.5 or later, and fifteen times as much disk space. Prints each run, then a table of medians. Needs root for the lab.
 #
+# DEFAULTS=1 adds a run without the `soak` setting. WATCHES=1 keeps a watch open on each member, as Kubernetes does.
+#
 # OTHER_BUILDS="PATH..." adds other binaries of quorate to each round. NO_SHA=1 hides the SHA instructions of an x86 processor
 # from quorate and from openssl on the hosts.
+#
+# KEEP_EVENTS=DIR keeps the output of the last run, and the verdict of its writer.
 #
 # ROUND_TRIP=100 puts that many milliseconds between the hosts and both the tool and the client. RATE=10mbit also limits that link.
 set -euo pipefail
@@ -24,7 +28,7 @@ need_root
 # shellcheck source=tests/bench/data.sh
 . "$TESTS/bench/data.sh"
 read -ra other_builds <<<"${OTHER_BUILDS:-}"
-kinds=(script "${other_builds[@]}" quorate)
+kinds=(script "${other_builds[@]}" quorate ${DEFAULTS:+defaults})
 if [[ -n ${ANSIBLE:-} ]]; then
   kinds+=(ansible)
   command -v ansible-playbook >/dev/null || fail "install Ansible first: apt-get install ansible-core"
@@ -59,7 +63,7 @@ install() {
   sync
 }
 
-spec() {
+spec() { # KIND
   mkdir -p "$WORK/spec"
   cat >"$WORK/spec/cluster.hcl" <<EOF
 cluster "bench" {
@@ -87,17 +91,14 @@ EOF
   }
 EOF
   done <"$LAB_DIR/hosts"
-  cat >>"$WORK/spec/cluster.hcl" <<EOF
-  rollout {
-    soak = "0s"
-  }
-}
-EOF
+  [[ $1 == defaults ]] || echo '  rollout { soak = "0s" }' >>"$WORK/spec/cluster.hcl"
+  echo '}' >>"$WORK/spec/cluster.hcl"
 }
 
 net() { LAB_DIR=$LAB_DIR "$TESTS/lab/net" "$@"; }
 
-# under_writer NAME CMD...: runs CMD while a client writes, and sets STALL to the longest write stall.
+# under_writer NAME CMD...: runs CMD while a client writes, and sets STALL to the longest write stall and
+# SLOWEST to the slowest write.
 under_writer() {
   local out=$WORK/$1.writer
   shift
@@ -111,7 +112,18 @@ under_writer() {
   touch "$WORK/stop"
   wait "$writer" || fail "the writer reported a loss: $(cat "$out.log")"
   rm -f "$WORK/ready"
-  STALL=$(grep -o '"longest_stall_ms":[0-9.]*' "$out.log" | head -1 | cut -d: -f2)
+  STALL=$(jq .longest_stall_ms "$out")
+  SLOWEST=$(jq .slowest_write_ms "$out")
+  [[ -z ${KEEP_EVENTS:-} ]] || cp "$out" "$KEEP_EVENTS"
+}
+
+# with_watches CMD...: runs CMD while each member has a watch, whose client connects again after a stop.
+with_watches() {
+  local endpoint etcdctl
+  etcdctl=$("$TESTS/fixtures/get" "$to")/etcdctl
+  for endpoint in ${ENDPOINTS//,/ }; do net "$etcdctl" --endpoints "$endpoint" watch "$WORK" >/dev/null 2>&1 & done
+  "$@"
+  pkill -f "watch $WORK"
 }
 
 by_script() {
@@ -145,12 +157,11 @@ by_quorate() {
   wait "$job" || fail "apply: $(tail -n 3 "$WORK/events" "$WORK/errors")"
   MOVED=$(seconds_since "$begin")
   print_profile "$begin" "$EPOCHREALTIME" "$WORK/events"
-  # The time that etcd took to change the cluster version is the wait of the step that finishes the rung.
-  local run waited
-  run=$(find "$WORK/spec/.quorate/runs" -name journal.jsonl)
-  waited=$(jq --slurpfile plan "${run%/*}/plan.json" 'select(.entry == "step-done"
-    and .step == ($plan[0].rungs[0].steps[] | select(.action.type == "finish") | .id)) | .waited_ms' "$run")
-  TOTAL=$(awk -v a="$MOVED" -v w="$waited" 'BEGIN { printf "%.3f", a - w / 1000 }')
+  TOTAL=$(jq -s --argjson begin "$begin" 'map(select(.type == "event"))
+    | (map(select(.event.effect.operation.type? == "start")) | last.event.step) as $last
+    | map(select(.event.entry == "step-done" and .event.step == $last))[0].at
+    | (.[:19] + "Z" | fromdate) + ("0" + .[19:-1] | tonumber) - $begin | . * 1000 | round / 1000' "$WORK/events")
+  [[ -z ${KEEP_EVENTS:-} ]] || cp "$WORK/events" "$WORK/errors" "$KEEP_EVENTS"
   wait $!
   MEMORY=$(<"$WORK/memory")
 }
@@ -163,21 +174,22 @@ limited() {
 }
 bytes_sent() { net ip -json -statistics link show "$link" | jq '.[0].stats64.tx.bytes'; }
 
-# measure KIND: adds a row with the time, the time until the cluster version changed, the longest stall, the memory, and the
-# kilobytes that the tool and the client have sent.
+# measure KIND: adds a row with the time, the time until the cluster version changed, the longest stall, the memory, the
+# kilobytes that the tool and the client have sent, and the slowest write.
 measure() {
   local tool=$1 QUORATE=$QUORATE downtime_of=() sent_before
   [[ $1 != */* ]] || tool=quorate QUORATE=$1
+  [[ $1 != defaults ]] || tool=quorate
   [[ -z $megabytes ]] || downtime_of=(downtimes "$1-down" 2379 "h1 h2 h3")
   MEMORY=0
   install
-  spec
+  spec "$1"
   # Plans first, as a user would, which also caches the release. The members have only just started.
   sleep 2
   [[ $tool != quorate ]] || net "$QUORATE" -chdir="$WORK/spec" plan >/dev/null
   sent_before=$(bytes_sent)
-  limited "${downtime_of[@]}" under_writer "$tool" "by_$tool"
-  echo "$1 $TOTAL $MOVED $STALL $MEMORY $((($(bytes_sent) - sent_before) / 1000))" | tee -a "$WORK/rows"
+  limited ${WATCHES:+with_watches} "${downtime_of[@]}" under_writer "$tool" "by_$tool"
+  echo "$1 $TOTAL $MOVED $STALL $MEMORY $((($(bytes_sent) - sent_before) / 1000)) $SLOWEST" | tee -a "$WORK/rows"
 }
 
 [[ -z $megabytes ]] || make_snapshot "$from" "$megabytes" "$shape"
@@ -187,11 +199,12 @@ done
 
 echo
 echo "rolling upgrade $from -> $to, three hosts, $runs runs, medians"
-printf '%-10s %8s %8s %16s %8s\n' "" "upgrade" "+ bump" "stall (max)" sent
+printf '%-10s %15s %15s %22s %14s %8s\n' "" upgrade "+ bump" "stall (max)" "slowest write" sent
 for kind in "${kinds[@]}"; do
-  printf '%-10s %6.2f s %6.2f s %6.0f (%4.0f) ms %5.0f MB\n' "$kind" "$(median "$kind" 2)" "$(median "$kind" 3)" "$(median "$kind" 4)" \
-    "$(largest "$kind" 4)" "$(median "$kind" 6)e-3"
+  printf '%-10s %6.2f s (%s) %6.2f s (%s) %5.0f (%4.0f) ms (%s) %11.0f ms %5.0f MB\n' "$kind" \
+    "$(median "$kind" 2)" "$(ratio "$kind" script 2)" "$(median "$kind" 3)" "$(ratio "$kind" script 3)" \
+    "$(median "$kind" 4)" "$(largest "$kind" 4)" "$(ratio "$kind" script 4)" "$(median "$kind" 7)" "$(median "$kind" 6)e-3"
 done
-echo "ratio quorate / script: $(ratio quorate script 2); peak memory $(($(largest quorate 5) / 1024)) MB"
+echo "peak memory $(($(largest quorate 5) / 1024)) MB"
 [[ -z $megabytes ]] ||
   echo "downtime of a member: script $(median script-down 3) s, quorate $(median quorate-down 3) s, ratio $(ratio quorate-down script-down 3)"

@@ -12,6 +12,8 @@ const MAX_LISTED: usize = 2000;
 pub struct Ledger {
     writes: Vec<Mutex<Vec<u64>>>,
     clock: Mutex<Clock>,
+    /// The longest time from the first attempt at a write to its acknowledgment, in microseconds.
+    pub slowest_write: AtomicU64,
     pub errors: AtomicU64,
     pub reads: AtomicU64,
     pub read_errors: AtomicU64,
@@ -54,6 +56,7 @@ impl Ledger {
                 longest_at: Duration::ZERO,
                 stopped: None,
             }),
+            slowest_write: AtomicU64::new(0),
             errors: AtomicU64::new(0),
             reads: AtomicU64::new(0),
             read_errors: AtomicU64::new(0),

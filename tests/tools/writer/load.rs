@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 
@@ -25,13 +25,16 @@ pub async fn write(
 ) {
     let mut endpoint = worker;
     let mut refused = 0;
+    let mut first_attempt = Instant::now();
     while !*stopped.borrow() {
         let number = ledger.count(worker);
         match etcd.put(endpoint, worker, number).await {
             Ok(revision) => {
                 ledger.acknowledge(worker, revision);
+                ledger.slowest_write.fetch_max(first_attempt.elapsed().as_micros() as u64, Relaxed);
                 refused = 0;
                 tokio::time::sleep(interval).await;
+                first_attempt = Instant::now();
             }
             Err(_) => {
                 ledger.errors.fetch_add(1, Relaxed);

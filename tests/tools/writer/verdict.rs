@@ -32,6 +32,8 @@ struct Verdict {
     read_errors: u64,
     longest_stall_ms: f64,
     longest_stall_at_ms: f64,
+    /// With its retries. A stall counts only while no worker gets through, so it misses a single write that hangs.
+    slowest_write_ms: f64,
     /// Pauses of 50 ms or more, each as its start in Unix milliseconds and its length.
     stalls: Vec<(f64, f64)>,
     duration_ms: f64,
@@ -90,6 +92,7 @@ fn sum_up(etcd: &Etcd, ledger: &Ledger, lost: &[String]) -> Verdict {
         read_errors: ledger.read_errors.load(Relaxed),
         longest_stall_ms: milliseconds(stall.longest),
         longest_stall_at_ms: milliseconds(stall.at),
+        slowest_write_ms: milliseconds(Duration::from_micros(ledger.slowest_write.load(Relaxed))),
         stalls: stall.listed.iter().map(|(at, pause)| (started_ms + milliseconds(*at), milliseconds(*pause))).collect(),
         duration_ms: milliseconds(stall.run),
         last_revision: last_revision.unwrap_or_default(),
