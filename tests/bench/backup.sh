@@ -1,26 +1,32 @@
 #!/usr/bin/env bash
-# Compares a verified backup over SSH with `etcdctl snapshot save`, which connects directly, on three lab hosts.
+# Compares a verified backup over SSH with the script in tests/baseline and with `etcdctl snapshot save`, on three lab hosts.
 #
 #   tests/bench/backup.sh [RUNS [MEGABYTES [kubernetes|large|small]]]
 #
-# KINDS="etcdctl plain encoded" chooses what is measured. `encoded` is compressed and encrypted. Each row has the seconds of the
-# whole command, and the megabytes that it stored. Needs root for the lab.
+# KINDS="script etcdctl plain encoded" chooses what is measured. The first two connect directly, and `encoded` is compressed and
+# encrypted. A client writes through all members. Each row has the seconds of the whole command, the megabytes that it stored, and
+# the milliseconds of the longest stall and of the slowest write. Needs root for the lab.
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 . "$(dirname "$0")/../prelude.sh"
 use_support containers store
 . "$TESTS/bench/lib.sh"
 . "$TESTS/bench/data.sh"
 
-runs=${1:-3} kinds=${KINDS:-etcdctl plain encoded}
+runs=${1:-3} kinds=${KINDS:-script etcdctl plain encoded}
 large_lab "${2:-1000}" "${3:-kubernetes}"
 add_to_cluster 'backup {\n  }'
 age-keygen -o "$WORK/key" 2>/dev/null
-etcdctl=$("$TESTS/fixtures/get" 3.5.37)/etcdctl
+release=$("$TESTS/fixtures/get" 3.5.37)
 stored=$SPEC/.quorate/backups
 
+by_script() {
+  local begin=$EPOCHREALTIME
+  "${IN_NET[@]}" "$TESTS/baseline/verified-backup.sh" "$release" "${ENDPOINTS%%,*}" "$stored/snapshot.db"
+  TOOK=$(seconds_since "$begin")
+}
 by_etcdctl() {
   local begin=$EPOCHREALTIME
-  "${IN_NET[@]}" "$etcdctl" --endpoints "${ENDPOINTS%%,*}" snapshot save "$stored/snapshot.db" >/dev/null 2>&1
+  "${IN_NET[@]}" "$release/etcdctl" --endpoints "${ENDPOINTS%%,*}" snapshot save "$stored/snapshot.db" >/dev/null 2>&1
   TOOK=$(seconds_since "$begin")
 }
 by_plain() {
@@ -37,10 +43,13 @@ for ((round = 1; round <= runs; round++)); do
     rm -rf "$stored"
     mkdir -m 700 "$stored"
     sync
+    start_writer "$kind" "$ENDPOINTS" --api v3 --interval-ms 5
     "by_$kind"
-    echo "$kind $TOOK $(du -s --block-size=1000000 "$stored" | cut -f1)" | tee -a "$WORK/rows"
+    stop_writer "$kind" >/dev/null
+    echo "$kind $TOOK $(du -s --block-size=1000000 "$stored" | cut -f1) $(waits_of "$kind")" | tee -a "$WORK/rows"
   done
 done
 for kind in $kinds; do
-  echo "$kind: $(median "$kind" 2) s ($(ratio "$kind" "${kinds%% *}" 2)), $(median "$kind" 3) MB"
+  echo "$kind: $(median "$kind" 2) s ($(ratio "$kind" "${kinds%% *}" 2)), $(median "$kind" 3) MB," \
+    "stall $(median "$kind" 4) ms ($(ratio "$kind" "${kinds%% *}" 4)), slowest write $(median "$kind" 5) ms"
 done

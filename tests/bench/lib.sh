@@ -13,6 +13,8 @@ largest() { column "$@" | tail -n 1; }
 # ratio KIND BASELINE FIELD: the ratio of the medians.
 ratio() { awk -v a="$(median "$1" "$3")" -v b="$(median "$2" "$3")" 'BEGIN { printf "%.2f", a / b }'; }
 seconds_since() { awk -v a="$1" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.3f", b - a }'; }
+# waits_of WRITER: prints the milliseconds of its longest stall and of its slowest write.
+waits_of() { jq -r '"\(.longest_stall_ms) \(.slowest_write_ms)"' "$WORK/$1/verdict"; }
 
 # Runs on a host until the file `stop` exists, then prints the longest time between two healthy answers of the port $1. It
 # starts no process, so that it leaves the processors to what is measured.

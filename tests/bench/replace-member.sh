@@ -33,7 +33,7 @@ measure() {
   sync && sleep 5
   "by_$1" "$follower" "$leader"
   stop_writer "$1" >/dev/null
-  echo "$1 $TOOK $(json "$WORK/$1/verdict" .longest_stall_ms)" | tee -a "$WORK/rows"
+  echo "$1 $TOOK $(waits_of "$1")" | tee -a "$WORK/rows"
 }
 
 for ((round = 1; round <= runs; round++)); do
@@ -43,8 +43,9 @@ done
 
 echo
 echo "replacement of a stopped follower, $runs runs, medians"
-printf '%-10s %8s %22s\n' "" time "longest stall (max)"
+printf '%-10s %8s %22s %14s\n' "" time "longest stall (max)" "slowest write"
 for kind in script quorate; do
-  printf '%-10s %6.2f s %12.0f (%4.0f) ms\n' "$kind" "$(median "$kind" 2)" "$(median "$kind" 3)" "$(largest "$kind" 3)"
+  printf '%-10s %6.2f s %12.0f (%4.0f) ms %11.0f ms\n' "$kind" "$(median "$kind" 2)" "$(median "$kind" 3)" "$(largest "$kind" 3)" \
+    "$(median "$kind" 4)"
 done
 echo "ratio quorate / script: $(ratio quorate script 2), stall $(ratio quorate script 3)"

@@ -3,7 +3,8 @@
 #
 #   tests/bench/restore.sh [ROUNDS [MEGABYTES [large|small|kubernetes]]]
 #
-# KINDS="script file encrypted log" chooses what is restored, and may add "backup" and "replace". LIMIT=100mbit limits the
+# KINDS="script stored file encrypted log" chooses what is restored, and may add "backup" and "replace". Like quorate, the script
+# first saves a snapshot of the cluster. `stored` is a verified backup in the default store. LIMIT=100mbit limits the
 # controller's link to the hosts. Each row has the seconds of the whole command, those until the members served, the peak
 # memory in MB, and the seconds of the run beside the plan's estimate. Needs root, and twelve times the data on disk.
 # SNAPSHOT=FILE restores that file instead of generated data.
@@ -14,7 +15,7 @@ use_support containers store follow
 . "$TESTS/bench/data.sh"
 
 rounds=${1:-3}
-kinds=${KINDS:-script file encrypted log}
+kinds=${KINDS:-script stored file encrypted log}
 version=3.5.37
 
 count_keys() { lab_etcdctl --command-timeout 2m get --prefix / --limit 1 --keys-only -w json | jq .count; }
@@ -45,6 +46,7 @@ record() {
 
 by_script() {
   local begin=$EPOCHREALTIME
+  "${IN_NET[@]}" "$("$TESTS/fixtures/get" "$version")/etcdctl" --endpoints "${ENDPOINTS%%,*}" snapshot save "$WORK/before.db" >/dev/null 2>&1
   "${IN_NET[@]}" "$TESTS/baseline/restore.sh" "$WORK/large.db"
   echo "script $(seconds_since "$begin") $(seconds_since "$begin")" | tee -a "$WORK/rows"
 }
@@ -77,14 +79,17 @@ prepare_hosts
 for host in h1 h2 h3; do on_host "$host" systemctl restart etcd; done
 # Any earlier command would have cached the release.
 wait_for 30 "a first backup" quorate backup
+rm -rf "$SPEC"/.quorate/backups/2*
 [[ -z ${LIMIT:-} ]] || "${IN_NET[@]}" tc qdisc add dev br0 root tbf rate "$LIMIT" burst 256k latency 50ms
 
 for ((round = 1; round <= rounds; round++)); do
   for kind in $kinds; do
     [[ $kind != @(encrypted|log) || -n ${base:-} ]] || record
+    [[ $kind != stored ]] || stored=$("${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" backup >/dev/null && basename "$SPEC"/.quorate/backups/2*)
     sync
     case $kind in
       script) by_script ;;
+      stored) by_quorate stored restore -auto-approve "$stored" ;;
       file) by_quorate file restore -auto-approve -accept=data-of-another-cluster "$WORK/large.db" ;;
       encrypted) by_quorate encrypted restore -auto-approve "-age-key=$WORK/key" "$base" ;;
       log) by_quorate log restore -auto-approve "-age-key=$WORK/key" "$moment" ;;
@@ -93,7 +98,7 @@ for ((round = 1; round <= rounds; round++)); do
     esac
     assert_eq "$(count_keys)" "${keys:=$(count_keys)}" "the keys after $kind"
     for host in h1 h2 h3; do on_host "$host" "rm -rf $DATA.old $DATA.quorate-replaced-* /usr/local/lib/quorate"; done
-    rm -rf "$SPEC"/.quorate/backups/2*
+    rm -rf "$SPEC"/.quorate/backups/2* "$WORK/before.db"
   done
 done
 
