@@ -49,6 +49,8 @@ pub enum BackupError {
     TrialStart { version: Version, reason: String, log: String },
     #[error("the restored copy differs from the live cluster: {what}: restored {restored}, live {live}")]
     Differs { what: &'static str, restored: String, live: String },
+    #[error("{source_member} has other data than {majority} and a further member, which agree")]
+    Outvoted { source_member: MemberName, majority: MemberName },
     #[error("the restored v2 keys differ from the live ones: {problem}")]
     V2Differs { problem: String },
     #[error("the v2 backup is not usable: {problem}")]

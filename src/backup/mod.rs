@@ -67,3 +67,4 @@ pub(crate) use taking::request::Purpose;
 pub use taking::request::{Progress, Request, Source, Tools, TrialListens, V2Part, V3Compare, V3Part};
 pub use taking::v2_compare;
 pub(crate) use taking::v3_compare::LiveMember;
+pub(crate) use taking::witnesses::MemberHashes;

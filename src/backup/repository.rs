@@ -23,6 +23,7 @@ use super::stores::folder::{self, Withheld};
 use super::taking::request::{Progress, Purpose, Request};
 use super::taking::take::{self, HiddenBackup};
 use super::taking::v3_compare::LiveMember;
+use super::taking::witnesses::MemberHashes;
 use crate::crypto::SigningKey;
 use crate::facts::origin::Doubts;
 use crate::facts::setup::ClusterSetup;
@@ -46,10 +47,19 @@ pub(crate) struct PendingBackup {
     upload: Option<Upload>,
 }
 
+impl PendingBackup {
+    /// Returns what its verification has found in the snapshots of the members, if it has compared any.
+    pub fn hashes(&self) -> &MemberHashes {
+        &self.hidden.hashes
+    }
+}
+
 /// What a run adds to a [`Request`].
 pub(crate) struct Occasion<'a> {
-    /// The member that the test restore is compared with, which spares the source the reads.
-    pub follower: Option<LiveMember<'a>>,
+    /// The members that the test restore is compared with, which spares the source the reads.
+    pub witnesses: Vec<LiveMember<'a>>,
+    /// The other members, which are asked if no witness confirms the backup.
+    pub reserve: Vec<LiveMember<'a>>,
     pub purpose: Purpose,
     /// The backup may never be kept, so the store must not be written to before that.
     pub is_tentative: bool,
@@ -160,8 +170,9 @@ impl Repository {
 
     /// Takes and verifies a backup, for [`Self::keep`].
     pub async fn take(&self, request: Request<'_>, occasion: Occasion<'_>) -> Result<PendingBackup, BackupError> {
-        let Occasion { follower, purpose, is_tentative, setup, scope, scratch } = occasion;
+        let Occasion { witnesses, reserve, purpose, is_tentative, setup, scope, scratch } = occasion;
         let mut circumstances = take::Circumstances {
+            reserve: &reserve,
             record: scope.record.clone(),
             purpose,
             setup,
@@ -171,7 +182,7 @@ impl Repository {
         let destination = self.destination();
         if destination.is_local() && self.encoding.is_plain() {
             let dir = destination.path();
-            let hidden = take::take_hidden(&Request { dir: &dir, ..request }, follower, circumstances).await?;
+            let hidden = take::take_hidden(&Request { dir: &dir, ..request }, &witnesses, circumstances).await?;
             return Ok(PendingBackup { hidden, scratch: None, upload: None });
         }
         // The manifest is not encrypted, so it must reveal nothing about single keys.
@@ -189,7 +200,7 @@ impl Repository {
             upload = Some(started);
             circumstances.arrival = Some(arrival);
         }
-        match take::take_hidden(&request, follower, circumstances).await {
+        match take::take_hidden(&request, &witnesses, circumstances).await {
             Ok(hidden) => Ok(PendingBackup { hidden, scratch: Some(scratch), upload }),
             Err(error) => {
                 if let Some(upload) = upload {

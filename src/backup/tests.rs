@@ -110,7 +110,7 @@ impl Fixture {
             progress: &|_| {},
         };
         change(&mut request);
-        let taken = take_hidden(&request, follower, Default::default()).await?.keep()?;
+        let taken = take_hidden(&request, follower.as_slice(), Default::default()).await?.keep()?;
         manifest::assert_matches_schema(&taken.path);
         Ok(taken)
     }

@@ -6,11 +6,11 @@ use crate::drift::{Check, Input};
 use crate::facts::clocks::ClockSkew;
 use crate::facts::inventory::{EtcdFacts, Inventory};
 use crate::facts::survey::Survey;
-use crate::health::cluster::{self, MAX_CHEAP_HASH, describe_each, require_all_visible, require_serving_member};
+use crate::health::cluster::{self, describe_each, require_all_visible, require_serving_member};
 use crate::health::{Judged, NotMade, elections, identity, one};
 use crate::knowledge::Feature;
 use crate::spec::capabilities::MemberAccess;
-use crate::spec::model::{DriftPolicy, Toggle};
+use crate::spec::model::Toggle;
 use crate::units::{Minor, Problem, Version};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
@@ -34,25 +34,23 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
         }
     }
     record(Check::ClusterVersionFollows, cluster_version(survey));
-    if input.policy.compare_hashes == Toggle::On || input.policy.compare_small == Toggle::On {
+    if input.policy.compare_hashes == Toggle::On || input.policy.compare_harmlessly == Toggle::On {
         record(Check::DataEqual, data_equal(input, survey));
     }
 }
 
-/// Returns whether a check asks the members for the hashes of their data.
-pub(crate) fn compares_hashes(policy: &DriftPolicy, inventory: &Inventory) -> bool {
-    policy.compare_hashes == Toggle::On || (policy.compare_small == Toggle::On && cluster::is_cheap_to_hash(inventory))
-}
-
 fn data_equal(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
     let can_hash = |etcd: &EtcdFacts| input.knowledge.features(&etcd.server_version).has(Feature::HashKv);
-    if !compares_hashes(input.policy, input.inventory) {
-        let why = format!("the database has {MAX_CHEAP_HASH} or more; set compare_hashes = true in the `drift` block");
-        return Err(NotMade::not_applicable(why));
-    } else if survey.serving().any(|(_, etcd)| !can_hash(etcd) || etcd.is_learner)
+    let is_hashed = input.policy.compare_hashes == Toggle::On
+        || input.inventory.has_compared_snapshots
+        || cluster::is_cheap_to_hash(input.inventory);
+    if survey.serving().any(|(_, etcd)| !can_hash(etcd) || etcd.is_learner)
         && survey.by_hash().is_none_or(|groups| groups.len() < 2)
     {
         return Err(NotMade::not_applicable("learners and versions before 3.3 do not hash their data"));
+    } else if !is_hashed {
+        let why = "a database of this size is compared once a day by `drift`, if that can write to the state";
+        return Err(NotMade::not_applicable(why));
     }
     cluster::data_equal(survey)
 }

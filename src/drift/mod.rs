@@ -32,7 +32,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 pub use baseline::Baseline;
-pub(crate) use cluster::compares_hashes;
 pub use finding::Finding;
 use judge::Judge;
 pub(crate) use manual::with_reverts;

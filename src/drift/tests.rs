@@ -115,7 +115,7 @@ pub(super) fn status_of(situation: &Situation) -> Status {
 
 /// The status of a cluster that has no history.
 pub fn status_at(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge, now: Timestamp) -> status::Status {
-    let policy = DriftPolicy { compare_small: crate::spec::model::Toggle::Off, ..DriftPolicy::default() };
+    let policy = DriftPolicy { compare_harmlessly: crate::spec::model::Toggle::Off, ..DriftPolicy::default() };
     status::with_baseline(cluster, &policy, inventory, knowledge, None, &Extras::default(), now)
 }
 

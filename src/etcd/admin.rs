@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};
 
+use super::Record;
 use super::pb::AlarmType;
 use super::{
     Accounts, Alarm, AuthRequest, Client, Consistency, EtcdError, HashKv, KeyDigest, ListedMember, MemberRequest,
@@ -69,6 +70,8 @@ interface! {
             => Client::hash_kv(self, revision).await;
         async fn digest_at(&self, revision: Option<Revision>) -> Result<KeyDigest, EtcdError>
             => Client::digest_at(self, revision).await;
+        async fn find_missing(&self, records: &[Record], revision: Revision) -> Result<Option<String>, EtcdError>
+            => Client::find_missing(self, records, revision).await;
         async fn count_keys_at(&self, revision: Revision) -> Result<u64, EtcdError>
             => Client::count_keys_at(self, revision).await;
         async fn v2_tree(&self, consistency: Consistency) -> Result<V2Tree, EtcdError>

@@ -25,6 +25,8 @@ pub(crate) enum BoltError {
     UnknownFormat,
     #[error("its bbolt pages are corrupt")]
     Corrupt,
+    #[error("its bbolt page {0} is missing or corrupt")]
+    NoPage(u64),
     #[error("its bbolt database has no etcd key space")]
     NotEtcd,
 }
@@ -196,6 +198,9 @@ impl Bolt {
         }
         let mut header = [0; PAGE_HEADER];
         self.file.read_exact_at(&mut header, id * self.page_size)?;
+        if header == [0; PAGE_HEADER] {
+            return Err(BoltError::NoPage(id));
+        }
         let page_count = u64::from(u32::from_ne_bytes(field(&header, 12)?)) + 1;
         if id + page_count > self.pages {
             return Err(BoltError::Corrupt);

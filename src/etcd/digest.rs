@@ -3,9 +3,12 @@
 
 use super::client::Client;
 use super::error::EtcdError;
+use super::key_ranges::KeyRange;
 use super::pages::Pages;
+use super::quote_untrusted;
 use super::v3::{FIRST_KEY, NO_END};
 use super::{KeyDigest, pb};
+use crate::erased::join_all;
 use crate::units::{Hasher, Revision};
 
 const CALL: &str = "Range (digest)";
@@ -33,6 +36,21 @@ impl Client {
             page.keys.iter().for_each(|kv| digest.update(kv));
         }
         Ok(digest.finish(Some(revision)))
+    }
+
+    /// Returns the first of `records` that this member does not have at `revision`, quoted.
+    pub(crate) async fn find_missing(
+        &self,
+        records: &[pb::KeyValue],
+        revision: Revision,
+    ) -> Result<Option<String>, EtcdError> {
+        let each = records.iter().map(async |record| {
+            let range = KeyRange { start: record.key.clone(), end: [&record.key[..], b"\0"].concat() };
+            let found = self.read_range(&range, Some(revision), 1).await?.kvs;
+            Ok((found.first() != Some(record)).then(|| quote_untrusted(&record.key)))
+        });
+        let missing: Vec<Option<String>> = join_all(each).await.into_iter().collect::<Result<_, EtcdError>>()?;
+        Ok(missing.into_iter().flatten().next())
     }
 
     /// Returns the number of keys at a revision that has not been compacted.

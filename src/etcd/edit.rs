@@ -122,7 +122,9 @@ mod tests {
         bumped.check_pages().unwrap();
         assert_eq!(bumped.revisions().unwrap().last_record, Revision(1_002));
         assert_eq!(bumped.compacted().unwrap(), Revision(1_002));
-        assert_eq!(bumped.current_keys(|key| !key.is_empty()).unwrap(), [record]);
+        assert_eq!(bumped.current_keys(|_| true).unwrap(), [record]);
+        assert_eq!(bumped.newest_keys(2).unwrap(), original.newest_keys(2).unwrap());
+        assert_eq!(bumped.hash_keys(Revision(1_002)).unwrap().unwrap().keys, 1);
         assert_eq!(bumped.applied_index().unwrap(), original.applied_index().unwrap());
     }
 

@@ -1,7 +1,10 @@
-//! HTTP/1.1 to one member, for `/version`, `/health` and the v2 API. One idle connection is kept for the next request.
+//! HTTP/1.1 to one member, for `/version`, `/health` and the v2 API. Idle connections are kept for the next requests.
 //! Every request has a timeout, and every body has a size limit.
 
+use std::io::Read;
+
 use bytes::Bytes as Chunk;
+use flate2::read::GzDecoder;
 use http::{HeaderMap, HeaderValue, Method, StatusCode};
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
@@ -17,6 +20,12 @@ use crate::units::Bytes;
 
 /// The maximum size of a buffered response. A list of a thousand members fits.
 pub(super) const RESPONSE_LIMIT: Bytes = Bytes::mebi(1);
+
+/// An observation sends this many requests at once, and a new connection costs each a round trip or more.
+const MAX_IDLE: usize = 3;
+
+/// The one response that is large enough to take several round trips. etcd compresses it to a tenth.
+pub(super) const METRICS_PATH: &str = "/metrics";
 
 /// A fully buffered response.
 #[derive(Debug)]
@@ -63,7 +72,7 @@ pub(super) struct Streamed {
 
 #[derive(Default)]
 pub(super) struct Http {
-    idle: Mutex<Option<Connection>>,
+    idle: Mutex<Vec<Connection>>,
 }
 
 impl Http {
@@ -82,17 +91,27 @@ impl Http {
             let response = send(endpoint, &mut connection, request, basic).await?;
             let (parts, body) = response.into_parts();
             let body = read_body(endpoint, &connection.fault, request, body).await?;
-            // One idle connection is enough, because requests to a member are sequential.
-            self.idle.lock().await.get_or_insert(connection);
+            let mut idle = self.idle.lock().await;
+            if idle.len() < MAX_IDLE {
+                idle.push(connection);
+            }
+            drop(idle);
+            let is_compressed =
+                parts.headers.get(http::header::CONTENT_ENCODING).is_some_and(|coding| coding == "gzip");
+            let body = if is_compressed { gunzip(endpoint, request, &body)? } else { body };
             Ok(HttpResponse { status: parts.status, headers: parts.headers, body })
         };
         tokio::time::timeout(endpoint.deadline, exchange).await.map_err(|_| timed_out(endpoint, request))?
     }
 
-    /// Returns the idle connection, unless the member has closed it.
+    /// Returns an idle connection that the member has not closed.
     async fn take_idle(&self) -> Option<Connection> {
-        let mut connection = self.idle.lock().await.take()?;
-        connection.sender.ready().await.is_ok().then_some(connection)
+        loop {
+            let mut connection = self.idle.lock().await.pop()?;
+            if connection.sender.ready().await.is_ok() {
+                return Some(connection);
+            }
+        }
     }
 
     /// Sends a request whose response is too large to buffer. The timeout covers the headers, and the caller reads the
@@ -122,8 +141,8 @@ impl Http {
     }
 
     pub(super) async fn close(&self) {
-        let idle = self.idle.lock().await.take();
-        if let Some(connection) = idle {
+        let idle = std::mem::take(&mut *self.idle.lock().await);
+        for connection in idle {
             connection.lifetime.end().await;
         }
     }
@@ -176,6 +195,9 @@ async fn send(
     if let Some(basic) = basic {
         request = request.header(http::header::AUTHORIZATION, basic);
     }
+    if outgoing.path == METRICS_PATH {
+        request = request.header(http::header::ACCEPT_ENCODING, "gzip");
+    }
     if outgoing.form.is_some() {
         request = request.header(http::header::CONTENT_TYPE, "application/x-www-form-urlencoded");
     }
@@ -200,6 +222,17 @@ fn malformed(endpoint: &Endpoint, request: &HttpRequest<'_>, reason: &str) -> Et
         expected: AN_HTTP_RESPONSE,
         seen: format!("something else: {}", quote_untrusted(reason.as_bytes())),
     }
+}
+
+fn gunzip(endpoint: &Endpoint, sent: &HttpRequest<'_>, body: &[u8]) -> Result<Vec<u8>, EtcdError> {
+    let mut plain = Vec::new();
+    let decoded = GzDecoder::new(body).take(RESPONSE_LIMIT.0 + 1).read_to_end(&mut plain);
+    decoded.map_err(|error| malformed(endpoint, sent, &error.to_string()))?;
+    if plain.len() as u64 > RESPONSE_LIMIT.0 {
+        let endpoint = endpoint.label.clone();
+        return Err(EtcdError::TooLarge { endpoint, request: sent.label(), most: RESPONSE_LIMIT });
+    }
+    Ok(plain)
 }
 
 async fn read_body(

@@ -91,7 +91,7 @@ impl Metrics {
 
 impl Client {
     pub(crate) async fn metrics(&self) -> Result<Metrics, EtcdError> {
-        let response = self.send_expecting_ok(&HttpRequest::get("/metrics")).await?;
+        let response = self.send_expecting_ok(&HttpRequest::get(super::http::METRICS_PATH)).await?;
         Ok(Metrics::parse(&String::from_utf8_lossy(&response.body)))
     }
 }

@@ -200,6 +200,26 @@ impl Client {
         self.call_with_login(CALL, self.deadline(), call).await
     }
 
+    /// Begins a snapshot, and returns the rest of it, at least `length` bytes of its start if it has them, and its size.
+    pub(super) async fn snapshot_head(&self, length: usize) -> Result<(Chunks, Vec<u8>, u64), EtcdError> {
+        let endpoint = &self.inner.endpoint;
+        let (mut stream, fault) = self.begin_snapshot().await?;
+        let pace = StallDetector::new(endpoint.deadline);
+        let mut head = Vec::new();
+        let mut remaining = u64::MAX;
+        while head.len() < length && remaining > 0 {
+            let chunk = pace.wait_for(&endpoint.label, CALL, stream.next_chunk()).await?;
+            let chunk = chunk.map_err(|status| grpc::explain(endpoint, &fault, CALL, &status))?;
+            let Some(chunk) = chunk.filter(|chunk| !chunk.blob.is_empty()) else {
+                return Err(self.snapshot_error("etcd has stopped sending it".to_owned()));
+            };
+            head.extend_from_slice(&chunk.blob);
+            remaining = chunk.remaining_bytes;
+        }
+        let size = remaining.saturating_add(head.len() as u64);
+        Ok((stream, head, size))
+    }
+
     fn check_snapshot(&self, hasher: SnapshotHasher, announced: u64) -> Result<SnapshotFacts, EtcdError> {
         let size = hasher.size;
         if size != announced {
@@ -221,7 +241,7 @@ impl Client {
         }
     }
 
-    fn snapshot_error(&self, problem: String) -> EtcdError {
+    pub(super) fn snapshot_error(&self, problem: String) -> EtcdError {
         let endpoint = self.inner.endpoint.label.clone();
         let request = CALL.to_owned();
         EtcdError::Snapshot { endpoint, request, problem }

@@ -24,7 +24,8 @@ const BYTES_PER_SPLIT: u64 = 512 * 1024;
 const MIN_RECORD_WEIGHT: u64 = 512;
 
 /// In the `meta` bucket.
-pub(super) const COMPACTION_KEYS: [&str; 2] = ["finishedCompactRev", SCHEDULED_COMPACTION];
+pub(super) const COMPACTION_KEYS: [&str; 2] = [FINISHED_COMPACTION, SCHEDULED_COMPACTION];
+const FINISHED_COMPACTION: &str = "finishedCompactRev";
 pub(super) const SCHEDULED_COMPACTION: &str = "scheduledCompactRev";
 
 /// Returns the key of a record: its revision and its index in the transaction, and a mark for a deletion.
@@ -34,6 +35,11 @@ pub(super) fn position(revision: Revision, index: u64, is_deletion: bool) -> Vec
 
 pub(super) fn revision_of(position: &[u8]) -> Result<Revision, BoltError> {
     field(position, 0).map(|bytes| Revision(u64::from_be_bytes(bytes)))
+}
+
+/// A revision bump leaves a record without a key, which no client can read.
+pub(super) fn is_bump(key: &[u8]) -> bool {
+    key.is_empty()
 }
 
 pub(super) fn is_deletion(position: &[u8]) -> bool {
@@ -110,7 +116,7 @@ impl SnapshotDb {
             let record = pb::KeyValue::decode(record).map_err(|_| BoltError::Corrupt)?;
             if is_deletion(position) {
                 keys.remove(&record.key);
-            } else if is_wanted(&record.key) {
+            } else if !is_bump(&record.key) && is_wanted(&record.key) {
                 keys.insert(record.key.clone(), record);
             }
             Ok(())
@@ -146,6 +152,11 @@ impl SnapshotDb {
             Some(position) => Ok(newest.max(revision_of(&position)?)),
             None => Ok(newest),
         })
+    }
+
+    /// Returns the revision up to which the history has really been removed, or 0.
+    pub(super) fn finished_compaction(&self) -> Result<Revision, BoltError> {
+        self.value("meta", FINISHED_COMPACTION)?.map_or(Ok(Revision(0)), |position| revision_of(&position))
     }
 
     /// Returns a sample of the keys, in ascending order, that splits the key space into ranges of at most a page or

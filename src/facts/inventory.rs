@@ -70,6 +70,8 @@ pub struct Inventory {
     pub(crate) auth: Option<Observed<super::auth::AuthFacts>>,
     /// `None` unless it was looked up. The inner `None` stands for external etcd.
     pub(crate) kubeadm: Option<Observed<Option<super::kubeadm::LocalEtcd>>>,
+    /// The hashes are from snapshots, which may be up to a day old. A member without one could not be compared.
+    pub(crate) has_compared_snapshots: bool,
     /// `None` if no leader responds.
     pub(crate) progress: Option<Observed<super::raft::RaftProgress>>,
     /// The members that are declared absent and still run. Only looked up if no other member has data.

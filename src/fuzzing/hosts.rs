@@ -79,6 +79,7 @@ fn encoded(content: &[u8]) -> Vec<u8> {
 fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Option<Plan> {
     let hosts = std::iter::once(facts).chain(others).enumerate();
     let inventory = Inventory {
+        has_compared_snapshots: false,
         places_here: Vec::new(),
         addresses: Default::default(),
         progress: None,

@@ -3,15 +3,40 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Judged, NotMade, member, member_list, one};
+use crate::facts::inventory::Metrics;
 use crate::facts::inventory::{Alarm, EtcdFacts, Inventory};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::units::Revision;
 use crate::units::{Bytes, ConstFix, Fix, MemberId, MemberName, Problem, const_fix, fix, listed, quorate};
 
-/// `HashKV` reads the whole database, and the member's writes wait meanwhile. Below this size, that is some milliseconds.
-pub(crate) const MAX_CHEAP_HASH: Bytes = Bytes::mebi(64);
+/// `HashKV` reads every record of the database, and the member's writes wait meanwhile. Within both limits, that takes no longer
+/// than the 50 ms or so that a transfer of leadership does.
+const MAX_CHEAP_SIZE: Bytes = Bytes::mebi(64);
+const MAX_CHEAP_RECORDS: u64 = 50_000;
 
+/// What the smallest record takes in the database, with its share of the page.
+const MIN_RECORD_SIZE: u64 = 100;
+
+/// Returns whether `HashKV` is harmless on every member. If not, their data is compared by snapshots.
 pub(crate) fn is_cheap_to_hash(inventory: &Inventory) -> bool {
-    inventory.members.iter().filter_map(|view| view.etcd.known()?.db_size).all(|size| size < MAX_CHEAP_HASH)
+    inventory.members.iter().filter_map(|view| view.etcd.known()).all(is_cheap_member)
+}
+
+pub(crate) fn is_cheap_member(etcd: &EtcdFacts) -> bool {
+    let size = etcd.db_size_in_use.or(etcd.db_size).unwrap_or_default();
+    is_cheap_database(size, etcd.revision.unwrap_or_default(), etcd.v3_keys, etcd.metrics.as_deref())
+}
+
+pub(crate) fn is_cheap_database(
+    size: Bytes,
+    revision: Revision,
+    counted: Option<u64>,
+    metrics: Option<&Metrics>,
+) -> bool {
+    let history = revision.0.saturating_sub(metrics.and_then(|metrics| metrics.compacted).unwrap_or_default().0);
+    let records =
+        metrics.and_then(|metrics| metrics.keys).or(counted).map_or(u64::MAX, |keys| keys.saturating_add(history));
+    size < MAX_CHEAP_SIZE && records.min(size.0 / MIN_RECORD_SIZE) < MAX_CHEAP_RECORDS
 }
 
 /// The hint for a cluster that is at its quota.
@@ -205,12 +230,12 @@ pub(crate) fn one_version(survey: &Survey<'_>) -> Judged {
     one(Some(Problem::new("all members run the same version", observed)))
 }
 
-/// `HashKV is 169feed2 on m1 and m2; 3f3e7ebd on m3`.
+/// `the hash is 169feed2 on m1 and m2; 3f3e7ebd on m3`.
 pub(crate) fn describe_hashes(groups: &BTreeMap<u32, Vec<&MemberName>>) -> String {
     let group = |(hash, members): (&u32, &Vec<&MemberName>)| {
         format!("{hash:08x} on {}", listed(members.iter().map(|name| name.as_str())))
     };
-    format!("HashKV is {}", groups.iter().map(group).collect::<Vec<_>>().join("; "))
+    format!("the hash is {}", groups.iter().map(group).collect::<Vec<_>>().join("; "))
 }
 
 pub(crate) fn data_equal(survey: &Survey<'_>) -> Judged {

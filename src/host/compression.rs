@@ -20,9 +20,6 @@ use crate::units::{Bytes, Sha256};
 /// A smaller file does not repay the measuring of the link.
 pub(super) const MIN_SIZE: Bytes = Bytes::mebi(8);
 
-/// A host with a longer round trip is at another site. Measuring such a link would take longer than compressing in vain.
-pub(super) const FAR: Duration = Duration::from_millis(20);
-
 /// A little above 100 Mbit/s. One processor compresses about that much for each of three hosts.
 const SLOW_BYTES_PER_SECOND: u64 = 16 * 1024 * 1024;
 

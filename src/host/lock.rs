@@ -30,6 +30,10 @@ pub(super) const SCRIPT: &str =
 /// The interval between heartbeats.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
 
+/// A busy host responds as late as a distant one. So while it seems distant, its first heartbeats follow each other closely.
+const MEASURING_BEATS: u32 = 20;
+const MEASURING_INTERVAL: Duration = Duration::from_millis(100);
+
 /// How long to wait for the response to a heartbeat before the lock counts as lost.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -402,8 +406,6 @@ impl Host {
         let (sender, state) = watch::channel(State::LockProcess { at: since_boot() });
         let (hold, released) = oneshot::channel();
         let pulse = LockPulse { state, request: Arc::default() };
-        // The first heartbeat measures the link.
-        pulse.request.notify_one();
         let found_timer = process.found_timer;
         let path = process.path_of(request, "lock");
         let heartbeats =
@@ -449,9 +451,13 @@ async fn keep_alive(
     Heartbeats { state, request, latency }: Heartbeats,
     mut released: oneshot::Receiver<()>,
 ) {
+    let mut beats = 0_u32;
     let why = loop {
+        let seems_far = Duration::from_micros(latency.load(Ordering::Relaxed)) > super::script::FAR;
+        let interval = if seems_far && beats < MEASURING_BEATS { MEASURING_INTERVAL } else { HEARTBEAT_INTERVAL };
+        beats = beats.saturating_add(1);
         tokio::select! {
-            () = tokio::time::sleep(HEARTBEAT_INTERVAL) => {}
+            () = tokio::time::sleep(interval) => {}
             () = request.notified() => {}
             // The script prints nothing unprompted, so this means that it has ended.
             _ = process.line() => break "its process on the host has exited, or the connection was lost".to_owned(),

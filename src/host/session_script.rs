@@ -134,7 +134,8 @@ impl EndFinder {
         self.pending.extend_from_slice(chunk);
         let found = self.pending.windows(self.marker.len()).position(|part| part == self.marker);
         let Some(at) = found else {
-            let keep = self.pending.len().min(self.marker.len() - 1);
+            let may_begin_line = |&length: &usize| self.pending.ends_with(&self.marker[..length]);
+            let keep = (1..self.marker.len()).rfind(may_begin_line).unwrap_or(0);
             return (self.pending.drain(..self.pending.len() - keep).collect(), None);
         };
         let before = self.pending.drain(..at).collect();

@@ -127,8 +127,8 @@ impl Host {
         if size < compression::MIN_SIZE || self.is_local() {
             return Ok(Encoding::Plain);
         }
-        let is_far = self.latency().is_some_and(|latency| latency > compression::FAR);
-        let is_slow = is_far || self.is_link_slow(file, size, remote).await?;
+        // Measuring the link to another site would take longer than compressing in vain.
+        let is_slow = self.is_far() || self.is_link_slow(file, size, remote).await?;
         let pays = is_slow && compression::is_compressible(local, size).await.unwrap_or(false);
         Ok(if pays && self.script(&FIND_GZIP, &[]).await?.success() {
             Encoding::gzip_for(digest, size)

@@ -12,6 +12,10 @@ pub struct OperationRef {
     /// Its position among the operations of the step, from 0. Absent for the rollback of the step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub index: Option<usize>,
+    /// The position of the last operation that is sent to the host together with this one. The host may perform them all
+    /// without the controller.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub through: Option<usize>,
     /// `operate` in a member's turn, `put-back` for the rollback of one, `membership` in a change of membership, and otherwise
     /// the name of the operation.
     pub effect: String,
@@ -51,6 +55,7 @@ impl OperationRef {
         };
         Self {
             index,
+            through: None,
             effect: effect.to_owned(),
             member: operation.member().cloned(),
             operation: name.map(|name| OperationName { r#type: name.to_owned() }),

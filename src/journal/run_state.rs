@@ -24,6 +24,8 @@ pub(crate) struct RunState {
     members: Members,
     steps: BTreeMap<StepId, StepState>,
     attempts: Vec<Attempt>,
+    /// The operations that a host was sent along with the last one that was begun, and that have no intent of their own yet.
+    sent_ahead: Vec<Attempt>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -74,6 +76,7 @@ impl RunState {
             members: Members::new(&plan),
             steps: BTreeMap::new(),
             attempts: Vec::new(),
+            sent_ahead: Vec::new(),
             plan,
         };
         for line in lines {
@@ -89,11 +92,23 @@ impl RunState {
             Entry::RunStarted { run, .. } => self.id = Some(run.clone()),
             Entry::Intent { step, effect } => {
                 self.attempts.push(Attempt { step: *step, index: effect.index, outcome: None });
+                self.sent_ahead
+                    .retain(|later| later.step == *step && effect.index.is_some() && later.index > effect.index);
+                if let Some((first, last)) = effect.index.zip(effect.through) {
+                    let later = (first + 1..=last).take_while(|index| {
+                        self.plan.step(*step).is_some_and(|step| step.operation(Some(*index)).is_some())
+                    });
+                    self.sent_ahead =
+                        later.map(|index| Attempt { step: *step, index: Some(index), outcome: None }).collect();
+                }
             }
             Entry::Outcome { step, effect, result, took_ms } => {
                 self.spend(*step, *took_ms);
                 let took = Duration::from_millis(*took_ms);
                 let outcome = Some(Outcome { step: *step, result: result.clone(), at: *at, took });
+                if !result.is_success() {
+                    self.sent_ahead.clear();
+                }
                 self.attempts.pop_if(|begun| begun.outcome.is_none());
                 self.attempts.push(Attempt { step: *step, index: effect.index, outcome });
             }
@@ -139,13 +154,14 @@ impl RunState {
         self.has_done(id) || self.attempts.iter().any(|attempt| attempt.step == id)
     }
 
-    /// Returns each operation that was begun, in order.
+    /// Returns each operation that was begun, or that a host may have begun by itself, in order.
     pub fn begun(&self) -> impl DoubleEndedIterator<Item = Operation<'_>> {
-        self.attempts.iter().filter_map(|attempt| self.operation(attempt))
+        self.attempts.iter().chain(&self.sent_ahead).filter_map(|attempt| self.operation(attempt))
     }
 
     pub fn begun_in(&self, id: StepId) -> impl Iterator<Item = Operation<'_>> {
-        self.attempts.iter().filter(move |attempt| attempt.step == id).filter_map(|attempt| self.operation(attempt))
+        let all = self.attempts.iter().chain(&self.sent_ahead);
+        all.filter(move |attempt| attempt.step == id).filter_map(|attempt| self.operation(attempt))
     }
 
     /// Returns each operation that has ended, in order.

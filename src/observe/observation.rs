@@ -41,8 +41,6 @@ pub struct ObserveOptions<'a> {
     pub probe_deadline: Duration,
     /// The timeout of each request to etcd.
     pub etcd_deadline: Duration,
-    /// Whether to request `HashKV` from all members at the same revision.
-    pub hashes: Toggle,
 }
 
 /// What an observation is for.
@@ -63,7 +61,7 @@ pub struct Observation {
 }
 
 impl Observation {
-    /// Adds the members' hashes, if they were not requested at once.
+    /// Adds the members' `HashKV`. Their writes wait meanwhile.
     pub(crate) async fn compare_hashes(&mut self, knowledge: &Knowledge) {
         let members = self.inventory.members.iter_mut().filter_map(|view| match &mut view.etcd {
             Observed::Known(facts) => Some((self.clients.get(&view.name)?, facts)),
@@ -105,9 +103,6 @@ pub async fn combine_observations(
     }
     etcd_query::fill_learner_member_lists(responding(&mut observations).into_iter().map(|(_, facts)| facts));
     etcd_query::settle_cluster_version(responding(&mut observations), options.knowledge).await;
-    if options.hashes == Toggle::On {
-        etcd_query::compare_hashes(responding(&mut observations), options.knowledge).await;
-    }
     let mut observation = Observation {
         inventory: Inventory { taken_at: options.now, ..Inventory::default() },
         clients: BTreeMap::new(),

@@ -85,6 +85,7 @@ mod tests {
             Gate::Serving { members: vec![member], within },
             Gate::DeclaredMembers { names: Vec::new(), within },
             Gate::Soak { span: within },
+            Gate::Settled { member: "m1".parse().unwrap(), watchers: 0, within },
             Gate::Voters { members: Vec::new(), peer_urls: Vec::new(), corrupt: Vec::new(), no_space: false, within },
         ];
         for gate in gates {

@@ -118,6 +118,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
             allow_downtime: false,
             min_members: None,
             soak: Span::from_secs(10),
+            awaits_evidence: false,
             rung_soak: Span::default(),
             hold_before: None,
             holds_after_first_member: false,

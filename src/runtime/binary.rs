@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::response::{Response, ScriptCall};
 use crate::host::Host;
 use crate::runtime::response::run_script;
 use crate::runtime::{RuntimeError, scripts};
@@ -149,13 +150,20 @@ pub async fn prepare_swap(host: &Host, swap: &Swap, keep: Option<&Keep<'_>>) -> 
 
 /// Installs a prepared binary with one rename. Refuses if the file is neither the old nor the new binary.
 pub async fn commit_swap(host: &Host, prepared: &PreparedSwap) -> Result<SwapState, RuntimeError> {
-    let Swap { path, old, new, .. } = &prepared.swap;
-    let args =
-        [path.as_str(), &prepared.old_fingerprint, &prepared.new_fingerprint, &old.to_string(), &new.to_string()];
     if prepared.already {
         return Ok(SwapState::Already);
     }
-    let response = run_script(host, scripts::COMMIT_SWAP, &args, RENAME_DEADLINE).await?;
+    swapped(&commit_call(prepared).run(host).await?)
+}
+
+pub(super) fn commit_call(prepared: &PreparedSwap) -> ScriptCall {
+    let Swap { path, old, new, .. } = &prepared.swap;
+    let args =
+        [path.as_str(), &prepared.old_fingerprint, &prepared.new_fingerprint, &old.to_string(), &new.to_string()];
+    ScriptCall::new(scripts::COMMIT_SWAP, &args, RENAME_DEADLINE)
+}
+
+pub(super) fn swapped(response: &Response) -> Result<SwapState, RuntimeError> {
     Ok(if response.require("state")? == "already" { SwapState::Already } else { SwapState::Swapped })
 }
 
@@ -173,6 +181,5 @@ pub async fn swap_back(host: &Host, back: &SwapBack) -> Result<SwapState, Runtim
     let kept = check_path("binary", &back.kept)?;
     let target = back.old_target.as_deref().unwrap_or_default();
     let args = [path.as_str(), &kept, target, &back.old.to_string(), &back.new.to_string()];
-    let response = run_script(host, scripts::ROLLBACK_BINARY, &args, COPY_DEADLINE).await?;
-    Ok(if response.require("state")? == "already" { SwapState::Already } else { SwapState::Swapped })
+    swapped(&run_script(host, scripts::ROLLBACK_BINARY, &args, COPY_DEADLINE).await?)
 }

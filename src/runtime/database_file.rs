@@ -4,6 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::data_swap::{RENAME_DEADLINE, check_id};
+use crate::etcd::PageRange;
+use crate::host::Command;
 use crate::host::Host;
 use crate::runtime::response::run_script;
 use crate::runtime::{RuntimeError, Site, scripts};
@@ -26,6 +28,15 @@ pub(crate) async fn may_list_learner(host: &Host, data_dir: &str) -> bool {
         Ok(response) => response.get("record").is_some(),
         Err(_) => true,
     }
+}
+
+/// Reads pages of a running member's database. Fewer are returned at the end of the file.
+pub(crate) async fn read_pages(host: &Host, site: &Site, pages: PageRange) -> Option<Vec<u8>> {
+    let PageRange { page_size, first, count } = pages;
+    let path = format!("if={}/member/snap/db", site.data_dir);
+    let operands = [path, format!("bs={page_size}"), format!("skip={first}"), format!("count={count}")];
+    let output = host.run(&Command::new("dd", &operands.each_ref().map(String::as_str))).await.ok()?;
+    output.success().then_some(output.stdout)
 }
 
 /// Syncs the directory of the database file.

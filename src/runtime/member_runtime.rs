@@ -16,6 +16,7 @@ use super::{
     CreateSpec, DataPaths, Digest, Installer, KeepSettings, LogCursor, LogLines, MemberNow, Room, Service,
     SettingsState, StartOutcome, StopOutcome, Templates, Trial, TrialOutcome,
 };
+use super::{SentTurn, TurnRequest};
 use crate::facts::settings::{FileEdit, SettingsFile, SettingsKind};
 use crate::host::Host;
 use crate::runtime::{RuntimeError, Site};
@@ -67,6 +68,17 @@ pub(crate) trait MemberRuntime: Send + Sync {
 
     /// Arms the member's [restart timer](super::restart_timer). Call it just before a stop that a start is to follow.
     async fn arm_timer(&self, request: &TimerRequest<'_>) -> Result<(), RuntimeError>;
+
+    /// Whether [`Self::send_turn`] would save round trips that matter. Nearby it would not, and a host that waits for each
+    /// script returns to the old binary if its controller dies.
+    fn takes_whole_turns(&self) -> bool {
+        false
+    }
+
+    /// Like [`Self::arm_timer`], and has the host go on with the turn.
+    async fn send_turn(&self, timer: &TimerRequest<'_>, _turn: &TurnRequest<'_>) -> Result<SentTurn, RuntimeError> {
+        self.arm_timer(timer).await.map(|()| SentTurn::default())
+    }
 
     /// Whether something other than the run has ended the member's stop, while its restart timer is armed.
     async fn is_released(&self) -> Result<bool, RuntimeError> {

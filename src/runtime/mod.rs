@@ -13,7 +13,6 @@ mod bare;
 mod binary;
 pub(crate) mod boot;
 mod certificates;
-pub(crate) mod clients;
 mod container;
 mod copy_progress;
 mod data_aside;
@@ -56,6 +55,7 @@ mod templates;
 mod tests;
 pub(crate) mod tools;
 mod trial;
+mod turn;
 
 pub use binary::{
     COPY_DEADLINE, Keep, PreparedSwap, Swap, SwapBack, SwapState, commit_swap, discard_swap, find_kept, keep_binary,
@@ -96,6 +96,7 @@ use settings::discard_settings;
 pub use settings::{KeepSettings, SettingsState, place_settings, restore_settings, stage_settings};
 pub use stage::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged, preflight, stage};
 pub(crate) use trial::TrialOutcome;
+pub(crate) use turn::{SentTurn, TurnRequest};
 
 pub(crate) use crate::site::{
     CreateSpec, KnownPaths, Leftover, LeftoverKind, Service, Site, Templates, Trial, TrialProgram, layout, member_args,

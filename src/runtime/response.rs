@@ -23,6 +23,28 @@ pub(super) struct Response {
     lines: Vec<(String, String)>,
 }
 
+/// A script with its arguments, which can be run alone or as a part of a [turn](super::turn).
+pub(super) struct ScriptCall {
+    pub name: &'static str,
+    pub text: &'static str,
+    /// Shell functions that are defined before it.
+    pub prologue: String,
+    pub args: Vec<String>,
+    pub deadline: Duration,
+}
+
+impl ScriptCall {
+    pub fn new(script: Text, args: &[&str], deadline: Duration) -> Self {
+        let args = args.iter().map(|&arg| arg.to_owned()).collect();
+        Self { name: script.name, text: script.text, prologue: String::new(), args, deadline }
+    }
+
+    pub async fn run(&self, host: &Host) -> Result<Response, RuntimeError> {
+        let args: Vec<&str> = self.args.iter().map(String::as_str).collect();
+        run_script(host, Text { name: self.name, text: self.text }, &args, self.deadline).await
+    }
+}
+
 /// Runs `script` with `args` and returns its response. A refusal is returned as an error.
 pub(super) fn run_script<'a>(
     host: &'a Host,
@@ -42,9 +64,7 @@ pub(super) fn run_script<'a>(
         // It is unknown how far an interrupted script got, but every script checks the state first and can be repeated.
         let output = retry_interrupted(|| host.script(&to_run, &all)).await?;
         let response = Response::read(host.label(), script.name, &nonce, &output.stdout, &output.stderr)?;
-        if response.get("timer") == Some("disarmed") {
-            host.set_fence(None);
-        }
+        response.lift_fence_if_disarmed(host);
         Ok(response)
     })
 }
@@ -118,6 +138,12 @@ impl Response {
             return Err(RuntimeError::Refused { host: response.host, operation, refusal, seen });
         }
         Ok(response)
+    }
+
+    pub(super) fn lift_fence_if_disarmed(&self, host: &Host) {
+        if self.get("timer") == Some("disarmed") {
+            host.set_fence(None);
+        }
     }
 
     pub fn get(&self, key: &str) -> Option<&str> {

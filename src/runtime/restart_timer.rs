@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use super::response::ScriptCall;
 use super::response::retry_interrupted;
 use super::response::{Response, nonce};
 use super::scripts::{self, Text};
@@ -132,6 +133,21 @@ pub(super) async fn arm(
     request: &TimerRequest<'_>,
     comeback: Comeback<'_>,
 ) -> Result<(), RuntimeError> {
+    let (fence, call) = arming(host, site, request, comeback)?;
+    let args: Vec<&str> = call.args.iter().map(String::as_str).collect();
+    run_outside_fence(host, scripts::ARM_TIMER, &format!("{}{}", call.prologue, call.text), &args, call.deadline)
+        .await?;
+    host.set_fence(Some(fence));
+    Ok(())
+}
+
+/// Returns the script that [`arm`] runs, and the fence that it sets up.
+pub(super) fn arming(
+    host: &Host,
+    site: &Site,
+    request: &TimerRequest<'_>,
+    comeback: Comeback<'_>,
+) -> Result<(Fence, ScriptCall), RuntimeError> {
     let dir = timer_dir(host)?;
     let contact = host.timer_place().map(|place| place.contact).unwrap_or_default();
     let token = nonce(host, scripts::ARM_TIMER)?;
@@ -164,12 +180,7 @@ pub(super) async fn arm(
         args.extend([name.to_owned(), saved.args.len().to_string()]);
         args.extend(saved.args);
     }
-    text.push_str(scripts::ARM_TIMER.text);
-
-    let args: Vec<&str> = args.iter().map(String::as_str).collect();
-    run_outside_fence(host, scripts::ARM_TIMER, &text, &args, MARGIN).await?;
-    host.set_fence(Some(Fence { dir, token }));
-    Ok(())
+    Ok((Fence { dir, token }, ScriptCall { prologue: text, args, ..ScriptCall::new(scripts::ARM_TIMER, &[], MARGIN) }))
 }
 
 /// Returns a shell function that prints a constant script. The separators let a session reuse the parts that it already has.

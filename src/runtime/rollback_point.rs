@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use super::copy_progress::{CopyProgress, while_copying};
 use super::data_swap::{RENAME_DEADLINE, check_id};
+use super::response::{Response, ScriptCall};
 use crate::host::Host;
 use crate::runtime::response::run_script;
 use crate::runtime::{RuntimeError, Site, scripts};
@@ -81,13 +82,17 @@ pub async fn copy_data_dir(
     deadline: Duration,
     progress: CopyProgress<'_>,
 ) -> Result<RollbackPoint, RuntimeError> {
-    let wal = site.wal_dir.as_deref().unwrap_or_default();
-    let suffix = request.suffix()?;
-    let note = request.note();
-    let args = [site.data_dir.as_str(), wal, &suffix, &note];
-    let copying = run_script(host, scripts::COPY_DATA, &args, deadline);
+    let call = copy_call(site, request, deadline)?;
     let dirs: Vec<&str> = std::iter::once(site.data_dir.as_str()).chain(site.wal_dir.as_deref()).collect();
-    let response = while_copying(host, &dirs, &suffix, progress, copying).await?;
+    copied(&while_copying(host, &dirs, &request.suffix()?, progress, call.run(host)).await?)
+}
+
+pub(super) fn copy_call(site: &Site, request: &CopyRequest, deadline: Duration) -> Result<ScriptCall, RuntimeError> {
+    let wal = site.wal_dir.as_deref().unwrap_or_default();
+    Ok(ScriptCall::new(scripts::COPY_DATA, &[&site.data_dir, wal, &request.suffix()?, &request.note()], deadline))
+}
+
+pub(super) fn copied(response: &Response) -> Result<RollbackPoint, RuntimeError> {
     Ok(RollbackPoint {
         path: response.require("path")?.to_owned(),
         wal_path: response.get("wal-path").map(str::to_owned),

@@ -75,7 +75,6 @@ scripts! {
     END_MOVE = "move the old data aside", [moves, "end-move.sh"];
     PRELOAD_COPY = "read the copy into memory", ["preload-copy.sh"];
     COPIED = "check the copy's progress", ["copied.sh"];
-    DROP_CLIENTS = "reset the clients' connections", ["drop-clients.sh"];
     FLUSH = "flush the copy", ["flush.sh"];
     SEAL = "hash the copy", ["seal.sh"];
     ABANDON_POINTS = "abandon rollback points", ["abandon-points.sh"];
@@ -91,7 +90,7 @@ scripts! {
     RESTART_TIMER = "restart timer", ["lib-data-swap.sh", "lib-timer.sh", "restart-timer.sh"];
     CHECK_BARE = "check the container", ["check-bare.sh"];
     RELEASE_POD = "release the pod", ["release-pod.sh"];
-    STOP_SYSTEMD = "stop", ["lib-systemd.sh", "stop-systemd.sh"];
+    STOP_SYSTEMD = "stop", ["lib-systemd.sh", "lib-reset.sh", "stop-systemd.sh"];
     START_SYSTEMD = "start", ["lib-systemd.sh", "lib-once.sh", "start-systemd.sh"];
     END_JOINING = "remove the join options", ["lib-systemd.sh", "end-joining.sh"];
     STATUS_SYSTEMD = "check the member", ["lib-systemd.sh", "status-systemd.sh"];
@@ -108,7 +107,7 @@ scripts! {
     LOAD_UNIT = "load the unit", ["lib-systemd.sh", "load-unit.sh"];
     READ_PEM = "read certificates", ["read-pem.sh"];
     WRITE_PEM = "write a certificate file", ["lib-user.sh", "write-pem.sh"];
-    STOP_PROCESS = "stop", ["lib-process.sh", "stop-process.sh"];
+    STOP_PROCESS = "stop", ["lib-process.sh", "lib-reset.sh", "stop-process.sh"];
     START_PROCESS = "start", ["lib-process.sh", "start-process.sh"];
     STATUS_PROCESS = "check the member", ["lib-process.sh", "status-process.sh"];
     LOG_PROCESS = "read the log", ["lib-process.sh", "log-process.sh"];
@@ -141,7 +140,7 @@ scripts! {
     STAGE_IMAGE = "stage the image", [image, "stage-image.sh"];
     SAVE_IMAGE = "record the old image", [image, "lib-label.sh", "lib-save.sh", "save-image.sh"];
     READ_DEFINITION = "read the member's files", ["../../observe/probe/manifest.sh", "read-definition.sh"];
-    STOP_CONTAINER = "stop", [container, "stop-container.sh"];
+    STOP_CONTAINER = "stop", [container, "lib-reset.sh", "stop-container.sh"];
     START_CONTAINER = "start", [container, "start-container.sh"];
     STATUS_CONTAINER = "check the member", [container, "status-container.sh"];
     LOG_CONTAINER = "read the log", [container, "log-container.sh"];
@@ -154,7 +153,7 @@ scripts! {
     RETIRE_DATA = "retire the member", [retire, "retire-data.sh"];
     DEFINE_BARE = "describe the container", ["lib-bare.sh", "define-bare.sh"];
     RECORD_BARE = "record the container", ["lib-bare.sh", "record-bare.sh"];
-    STOP_POD = "stop", [pod, "stop-pod.sh"];
+    STOP_POD = "stop", [pod, "lib-reset.sh", "stop-pod.sh"];
     START_POD = "start", [pod, "start-pod.sh"];
     END_ONCE_POD = "remove the temporary manifest", [pod, "end-once-pod.sh"];
     STATUS_POD = "check the member", ["../../observe/probe/contained.sh", "lib-container.sh", "status-pod.sh"];

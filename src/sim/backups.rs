@@ -7,6 +7,7 @@ use async_trait::async_trait;
 
 use crate::backup::ExamineBy;
 use crate::backup::{Assembled, BackupFile, Examined, ExaminedV3, Packed, Progress};
+use crate::etcd::Record;
 use crate::etcd::{EtcdError, SnapshotRevisions};
 use crate::execute::ExecuteError;
 use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, VerifiedBackup};
@@ -124,7 +125,14 @@ impl Backups for SimBackups<'_> {
         let revision = Some(Revision(taken.revision));
         let detail =
             Detail::Backup { id: run.to_owned(), dir: String::new(), size: DATA_SIZE, revision, checks: Vec::new() };
-        Ok(StoredBackup { dir: PathBuf::new(), _plain: None, detail, prune_problem: None, gaps: Vec::new() })
+        Ok(StoredBackup {
+            dir: PathBuf::new(),
+            _plain: None,
+            detail,
+            hashes: Default::default(),
+            prune_problem: None,
+            gaps: Vec::new(),
+        })
     }
 
     /// The model never marks a current member as removed.
@@ -135,12 +143,23 @@ impl Backups for SimBackups<'_> {
     fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError> {
         let examined =
             self.examined.as_ref().ok_or_else(|| ExecuteError::NoBackup { wanted: id.to_owned(), opened: None })?;
-        Ok(OpenBackup { snapshot: examined.v3.as_ref().map(|_| &self.file), trailer: None, examined })
+        Ok(OpenBackup {
+            snapshot: examined.v3.as_ref().map(|_| &self.file),
+            trailer: None,
+            examined,
+            is_as_staged: true,
+        })
     }
 
     async fn revisions(&self, id: &str) -> Result<Option<SnapshotRevisions>, ExecuteError> {
         let v3 = self.opened(id)?.examined.v3.as_ref();
         Ok(v3.map(|v3| SnapshotRevisions { current: v3.revision, last_record: v3.revision }))
+    }
+
+    /// The model has one key, whose value is the digest of all writes.
+    async fn newest_keys(&self, id: &str, _limit: usize) -> Result<Vec<Record>, ExecuteError> {
+        let keys = self.opened(id)?.examined.v3.as_ref().and_then(|v3| v3.keys.as_ref());
+        Ok(keys.into_iter().map(|keys| Record { value: keys.digest.0.to_vec(), ..Record::default() }).collect())
     }
 
     async fn verify_opened(&self, id: &str) -> Result<(), ExecuteError> {

@@ -9,8 +9,10 @@ use crate::etcd::{
     Accounts, AuthRequest, Comparison, Consistency, EtcdAdmin, EtcdError, HashKv, KeyDigest, ListedMember,
     MemberRequest, PageMismatch, StatusAnswer, V2Content, V2Key, V2Node, V2Tree, VersionAnswer,
 };
+use crate::etcd::{Metrics, Record};
 use crate::execute::ExecuteError;
 use crate::execute::gates::GateObservation;
+use crate::execute::interfaces::environment::Links;
 use crate::execute::interfaces::environment::{LinkState, Observer};
 use crate::facts::inventory::{EtcdFacts, Observed};
 use crate::observe::QuickOptions;
@@ -92,7 +94,7 @@ impl Observer for Bridge<'_> {
         Err(self.unmodeled_request(reference.as_str(), "compare page by page").into())
     }
 
-    async fn broken_links(&self, members: &[(&MemberName, &EtcdFacts)]) -> Vec<[MemberName; 2]> {
+    async fn links(&self, members: &[(&MemberName, &EtcdFacts)]) -> Links {
         self.with(|run| {
             let world = &run.sim.world;
             let number = |facts: &EtcdFacts| world.members.iter().position(|member| member.id == facts.member_id);
@@ -104,7 +106,11 @@ impl Observer for Bridge<'_> {
                     }
                 }
             }
-            broken
+            let metrics = members.iter().filter_map(|&(name, facts)| {
+                let process = world.members[number(facts)?].process.as_ref()?;
+                Some((name.clone(), Metrics { started_at: Some(process.pid.into()), ..Metrics::default() }.into()))
+            });
+            Links { broken, metrics: metrics.collect() }
         })
     }
 
@@ -413,6 +419,11 @@ impl EtcdAdmin for SimMember<'_> {
             None => self.linearizable_read().await?,
         };
         Ok(key_digest(revision.0, self.digest_of_writes("Range", revision).await?))
+    }
+
+    async fn find_missing(&self, records: &[Record], revision: Revision) -> Result<Option<String>, EtcdError> {
+        let digest = self.digest_at(Some(revision)).await?.digest;
+        Ok(records.iter().any(|record| record.value != digest.0).then(|| "of the model".to_owned()))
     }
 
     async fn count_keys_at(&self, revision: Revision) -> Result<u64, EtcdError> {

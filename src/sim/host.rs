@@ -33,6 +33,21 @@ impl World {
     pub fn need_space(&self, no: MemberNo) -> Result<(), Refusal> {
         if self.disk_is_full(no) { Err(Refusal::NoSpace) } else { Ok(()) }
     }
+
+    pub fn take_point(&mut self, no: MemberNo, request: &CopyRequest) -> Result<RollbackPoint, Refusal> {
+        self.need_space(no)?;
+        let point = Point {
+            version: self.release(&request.version).ok_or(Refusal::Missing)?,
+            run: run_number(&request.run),
+            taken_at: self.now,
+            raft_index: request.raft_index,
+            data: self.members[no].data.clone(),
+            abandoned: false,
+        };
+        let path = point_path(&self.releases, &point);
+        self.members[no].points.push(point);
+        Ok(RollbackPoint { path, wal_path: None, size: DATA_SIZE, copied: true })
+    }
 }
 
 impl<'a> SimMember<'a> {
@@ -228,18 +243,7 @@ impl MemberHost for SimMember<'_> {
             if world.members[no].process.is_some() && !careless {
                 return Err(Refusal::Busy);
             }
-            world.need_space(no)?;
-            let point = Point {
-                version: world.release(&request.version).ok_or(Refusal::Missing)?,
-                run: run_number(&request.run),
-                taken_at: world.now,
-                raft_index: request.raft_index,
-                data: world.members[no].data.clone(),
-                abandoned: false,
-            };
-            let path = point_path(&world.releases, &point);
-            world.members[no].points.push(point);
-            Ok(RollbackPoint { path, wal_path: None, size: DATA_SIZE, copied: true })
+            world.take_point(no, request)
         });
         let point = copying.await?;
         self.await_script().await;

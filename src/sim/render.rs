@@ -201,6 +201,7 @@ impl Renderer {
         };
         let declared = cluster.members.iter().chain(&cluster.absent);
         Inventory {
+            has_compared_snapshots: false,
             places_here: Vec::new(),
             addresses: Default::default(),
             progress: None,

@@ -13,6 +13,7 @@ use crate::runtime::{
     PreflightOutcome, PreparedSwap, ProcessNow, Program, Refusal, Room, RuntimeError, START_WATCH, StageProgress,
     Staged, StartOutcome, Started, StopOutcome, Swap, SwapBack, SwapState, Templates, Trial, TrialOutcome, staged_path,
 };
+use crate::runtime::{SentTurn, TurnRequest};
 use crate::sim::bridge::{ActiveRun, SimMember};
 use crate::sim::controller::Command;
 use crate::sim::mutation::Mutation;
@@ -206,6 +207,17 @@ impl MemberRuntime for SimMember<'_> {
 
     async fn arm_timer(&self, request: &TimerRequest<'_>) -> Result<(), RuntimeError> {
         self.arm(request).await
+    }
+
+    fn takes_whole_turns(&self) -> bool {
+        self.bridge.with(|run| run.sim.scenario.is_far)
+    }
+
+    /// While the controller is in contact, its own calls stand for the parts of the turn.
+    async fn send_turn(&self, timer: &TimerRequest<'_>, turn: &TurnRequest<'_>) -> Result<SentTurn, RuntimeError> {
+        self.arm(timer).await?;
+        self.bridge.world(|world| world.accept_turn(self.no, turn));
+        Ok(SentTurn::default())
     }
 
     async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {

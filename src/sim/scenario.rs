@@ -90,6 +90,8 @@ pub struct Scenario {
     pub saves_v2: bool,
     /// Whether systemd runs the members.
     pub is_supervised: bool,
+    /// The hosts are sent whole turns.
+    pub is_far: bool,
 }
 
 /// Draws a scenario and its initial world.
@@ -168,11 +170,16 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
             later_faults = faults
         }
     }
+    if seed % 4 == 1 {
+        cluster.rollout.soak = Span::default();
+        cluster.rollout.awaits_evidence = true;
+    }
     let is_supervised = matches!(cluster.runtime, Runtime::Systemd(_));
     (
         Scenario {
             work,
             is_supervised,
+            is_far: seed % 3 == 1,
             cluster,
             targets,
             replace: Vec::new(),
@@ -307,6 +314,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
             allow_downtime: false,
             min_members: None,
             soak: pick_duration(rng, &[0, 1, 3, 10]),
+            awaits_evidence: false,
             rung_soak: Span::default(),
             hold_before: rng.percent(15).then_some(HoldPoint::NoReturn),
             holds_after_first_member: false,

@@ -1,11 +1,16 @@
 //! The simulated restart timer, its fence, and the invariants about both.
 
+use std::collections::VecDeque;
+
 use crate::plan::model::TurnOp;
 use crate::runtime::restart_timer::{TIMER_DELAY, TimerOrder, TimerOutcome, TimerReport, TimerRequest, TimerState};
+use crate::runtime::{CopyRequest, TurnRequest};
 use crate::runtime::{Refusal, RuntimeError};
 use crate::sim::bridge::{ActiveRun, SimMember};
 use crate::sim::controller::Sim;
+use crate::sim::member::Member;
 use crate::sim::mutation::Mutation;
+use crate::sim::replacement_files::run_number;
 use crate::sim::world::{MemberNo, ReleaseNo, TICK, World};
 
 /// A stopped member must have been started this long after the last contact, or after the end of its last script.
@@ -25,8 +30,17 @@ pub struct Timer {
     /// What a command under the timer has replaced.
     previous_binary: Option<Option<ReleaseNo>>,
     previous_settings: Option<String>,
+    /// What the host was sent along with the stop, and does even without its controller.
+    rest_of_turn: VecDeque<TurnPart>,
     is_expired: bool,
     report: Option<TimerReport>,
+}
+
+#[derive(Debug, Clone)]
+enum TurnPart {
+    Copy(CopyRequest),
+    Swap,
+    Start,
 }
 
 /// What one host knows about its controller and its stopped member.
@@ -71,7 +85,47 @@ impl World {
                 self.bring_back(no);
             }
         }
+        if !is_in_contact {
+            self.continue_turn(no);
+        }
         self.check_comeback(no);
+    }
+
+    pub(super) fn accept_turn(&mut self, no: MemberNo, turn: &TurnRequest<'_>) {
+        let Some(timer) = &mut self.members[no].watch.timer else { return };
+        timer.rest_of_turn.extend(turn.copy.as_ref().map(|(request, _)| TurnPart::Copy(request.clone())));
+        timer.rest_of_turn.extend(turn.swap.map(|_| TurnPart::Swap));
+        timer.rest_of_turn.extend(turn.start.map(|_| TurnPart::Start));
+    }
+
+    /// Performs the next part of a turn on a host that is alone, unless its script dies with the connection.
+    fn continue_turn(&mut self, no: MemberNo) {
+        let Member { watch, process, .. } = &mut self.members[no];
+        let is_between_parts = process.is_none() && watch.duty == Duty::ComeBack && self.now >= watch.script_ends_at;
+        let Some(timer) = watch.timer.as_mut().filter(|timer| !timer.is_expired && is_between_parts) else { return };
+        let Some(part) = timer.rest_of_turn.pop_front() else { return };
+        let goes_on = !self.rng.percent(25)
+            && match part {
+                TurnPart::Copy(request) => {
+                    let has_point = self.members[no].points.iter().any(|point| point.run == run_number(&request.run));
+                    has_point || self.take_point(no, &request).is_ok()
+                }
+                TurnPart::Swap => {
+                    let member = &mut self.members[no];
+                    if let (Some(new), Some(timer)) = (member.prepared.take(), &mut member.watch.timer) {
+                        timer.previous_binary.get_or_insert(member.binary.replace(new));
+                    }
+                    true
+                }
+                TurnPart::Start => {
+                    self.members[no].watch.timer = None;
+                    self.start(no);
+                    true
+                }
+            };
+        if let (false, Some(timer)) = (goes_on, &mut self.members[no].watch.timer) {
+            timer.rest_of_turn.clear();
+        }
     }
 
     fn bring_back(&mut self, no: MemberNo) {
@@ -137,6 +191,7 @@ impl World {
             binaries,
             previous_binary: None,
             previous_settings: None,
+            rest_of_turn: VecDeque::new(),
             is_expired: false,
             report: None,
         });
@@ -204,6 +259,9 @@ impl ActiveRun<'_> {
         let binary = member.binary;
         let settings = member.settings.text.clone();
         let result = act(self);
+        if let (Err(_), Some(timer)) = (&result, &mut self.sim.world.members[no].watch.timer) {
+            timer.rest_of_turn.clear();
+        }
 
         let world = &mut self.sim.world;
         let member = &mut world.members[no];

@@ -166,7 +166,10 @@ pub(super) fn status(dir: &Path, cluster: Option<&ClusterName>) -> Result<LockSe
     for path in paths_of(dir, cluster) {
         // Open read-only, so that read access is enough.
         let file = File::open(&path).map_err(StateError::io(&path, "cannot be opened"))?;
-        if !try_flock(&file, &path, FlockOperation::NonBlockingLockShared)? {
+        // Waiting for its own lock would only delay this process.
+        let is_own = read(&file).is_some_and(|holder| holder.pid == std::process::id());
+        let attempts = if is_own { 1 } else { MAX_ATTEMPTS };
+        if !flock_within(&file, &path, FlockOperation::NonBlockingLockShared, attempts)? {
             return Ok(LockSeen::Held(read(&file)));
         }
         if let Some(left) = read(&file) {
@@ -227,11 +230,15 @@ fn open(path: &Path) -> Result<File, StateError> {
 
 /// Takes the flock. Returns false if another process holds it.
 fn try_flock(file: &File, path: &Path, mode: FlockOperation) -> Result<bool, StateError> {
+    flock_within(file, path, mode, MAX_ATTEMPTS)
+}
+
+fn flock_within(file: &File, path: &Path, mode: FlockOperation, attempts: u32) -> Result<bool, StateError> {
     for attempt in 1.. {
         match flock(file, mode) {
             Ok(()) => return Ok(true),
             Err(Errno::INTR) => {}
-            Err(Errno::WOULDBLOCK) if attempt >= MAX_ATTEMPTS => return Ok(false),
+            Err(Errno::WOULDBLOCK) if attempt >= attempts => return Ok(false),
             Err(Errno::WOULDBLOCK) => std::thread::sleep(RETRY_DELAY),
             Err(errno) => {
                 return Err(StateError::Io {

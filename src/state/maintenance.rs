@@ -20,6 +20,8 @@ pub(crate) enum MaintenanceRecord<'a> {
     Reservation,
     Ledger,
     Dispute,
+    /// The last comparison of the members' snapshots.
+    Comparison,
 }
 
 impl MaintenanceRecord<'_> {
@@ -31,6 +33,7 @@ impl MaintenanceRecord<'_> {
             Self::Reservation => format!("{folder}/reservation.json"),
             Self::Ledger => format!("{folder}/ledger.json"),
             Self::Dispute => format!("{folder}/dispute.json"),
+            Self::Comparison => format!("{folder}/comparison.json"),
         }
     }
 }

@@ -21,9 +21,6 @@ starts_from_import() {
   run_expect 0 quorate status
 }
 
-# add_to_cluster LINE: adds a line at the end of the cluster block.
-add_to_cluster() { sed -i "/^cluster /,/^}/s|^}|  $1\n}|" "$SPEC/cluster.hcl"; }
-
 allow_downtime() { sed -i 's/^  rollout {$/&\n    allow_downtime = true/' "$SPEC/cluster.hcl"; }
 declare_version() { sed -i "s/^\( *version *= *\)\"[^\"]*\"/\1\"$1\"/" "$SPEC/cluster.hcl"; }
 

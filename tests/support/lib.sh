@@ -20,6 +20,9 @@ use_process_spec() {
   on_exit "$TESTS/cluster/stop" "$SPEC"
 }
 
+# add_to_cluster LINE: adds a line at the end of the cluster block.
+add_to_cluster() { sed -i "/^cluster /,/^}/s|^}|  $1\n}|" "$SPEC/cluster.hcl"; }
+
 process_variables() {
   local ports
   mapfile -t ports < <("$TESTS/tools/free-ports" 6)

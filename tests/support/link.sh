@@ -27,6 +27,18 @@ await_stop() {
 is_held_or_exited() { [[ -s $SPEC/held ]] || ! kill -0 "$RUN"; }
 release_hold() { rm -f "$SPEC/held"; }
 
+# Makes the next swap on a host linger, so that the controller can vanish before it starts the member.
+slow_down_swap() {
+  on_host "$1" "touch /run/slow-swap && cat >/usr/local/bin/mv && chmod +x /usr/local/bin/mv" <<HOST
+#!/bin/sh
+/bin/mv "\$@" || exit
+for target; do :; done
+[ "\$target" = $BINARY ] && /bin/mv /run/slow-swap /run/swapped 2>/dev/null || exit 0
+sleep 5
+HOST
+}
+end_slow_swap() { on_host "$1" rm -f /usr/local/bin/mv /run/slow-swap /run/swapped; }
+
 # comes_back CMD...: waits until CMD shows that the stopped member serves. The timer takes 40 s, and the rest is for a busy machine.
 comes_back() {
   local began=$SECONDS

@@ -7,6 +7,8 @@ use super::directory::PartDir;
 use super::manifest::{Manifest, StoredBackup};
 use crate::backup::error::BackupError;
 use crate::facts::origin::Doubts;
+use crate::spec::model::Verify;
+use crate::units::Version;
 use crate::units::{Bytes, Sha256};
 
 /// A backup whose files match its manifest.
@@ -22,6 +24,13 @@ pub struct Opened {
     pub(crate) doubts: Doubts,
 }
 
+impl BackupFile {
+    /// A smaller snapshot is test-restored in about a second, and hashed in a moment.
+    pub(crate) fn is_large(&self) -> bool {
+        self.size >= Bytes::mebi(32)
+    }
+}
+
 impl Opened {
     /// Describes a backup by its manifest alone, to plan a restore that is not run.
     pub(crate) fn unread(kept: StoredBackup) -> Self {
@@ -34,6 +43,17 @@ impl Opened {
     /// Whether this is a plain snapshot file. Its manifest was derived from the file, and names no cluster or member.
     pub(crate) fn is_snapshot_file(&self) -> bool {
         matches!(self.origin, Origin::SnapshotFile | Origin::UnverifiedFile | Origin::Database)
+    }
+
+    pub(crate) fn is_large(&self) -> bool {
+        self.snapshot.as_ref().is_some_and(BackupFile::is_large)
+    }
+
+    /// Whether a manifest that can be believed records a test restore of this whole backup by that release.
+    pub(crate) fn was_tested_by(&self, release: &Version) -> bool {
+        let manifest = &self.kept.manifest;
+        let is_trusted = self.origin == Origin::Stored && self.doubts.used.is_empty();
+        is_trusted && manifest.verify == Verify::Restore && manifest.tools_version == *release
     }
 
     pub(crate) fn is_database(&self) -> bool {

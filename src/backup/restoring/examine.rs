@@ -57,6 +57,10 @@ impl Examined {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ExamineBy {
     Keys,
+    /// It only has to start. The members are then compared with the file.
+    Start {
+        bump: Option<u64>,
+    },
     /// Its keys are read only if it has no `HashKV`, or if the manifest has their digest. `bump` is the members'
     /// `--bump-revision`, which changes the hash.
     Hash {
@@ -85,10 +89,13 @@ async fn examine_v3(
 ) -> Result<Option<ExaminedV3>, BackupError> {
     let Some(snapshot) = &opened.snapshot else { return Ok(None) };
     let data_dir = work_dir.join("v3");
-    let recorded_keys = opened.kept.manifest.v3.as_ref().and_then(|recorded| recorded.keys.as_ref());
+    let recorded_keys = match by {
+        ExamineBy::Start { .. } => None,
+        _ => opened.kept.manifest.v3.as_ref().and_then(|recorded| recorded.keys.as_ref()),
+    };
     let bump = match by {
         ExamineBy::Keys => None,
-        ExamineBy::Hash { bump } => bump,
+        ExamineBy::Start { bump } | ExamineBy::Hash { bump } => bump,
     };
     release.restore_snapshot(&snapshot.path, &data_dir, snapshot.size, bump).await?;
     let trial = TestRestore::start(release, &data_dir, snapshot.size, Start::Plain).await?;
@@ -115,19 +122,23 @@ async fn read_v3(trial: &TestRestore, by: ExamineBy) -> Result<ExaminedV3, Backu
     let revision = status.revision;
     let told_down_to = status.downgrade_to;
 
-    let hash_kv = match trial.client.hash_kv(revision).await {
-        Ok(hash) => Some(hash),
-        // Older versions have no hash for the revision of a compaction.
-        Err(error) if error.is_unsupported() || matches!(error, EtcdError::Compacted { .. }) => None,
-        Err(error) => return Err(BackupError::from_restored_copy(error)),
-    };
+    let hash_kv = if matches!(by, ExamineBy::Start { .. }) { None } else { hash_of(trial, revision).await? };
     let keys = match (by, hash_kv) {
-        (ExamineBy::Hash { .. }, Some(_)) => None,
+        (ExamineBy::Start { .. }, _) | (ExamineBy::Hash { .. }, Some(_)) => None,
         _ => Some(trial.client.digest_at(Some(revision)).await.map_err(BackupError::from_restored_copy)?),
     };
     let alarms = trial.client.alarms().await.map_err(BackupError::from_restored_copy)?;
     let alarms = alarms.into_iter().map(|alarm| alarm.kind).collect();
     Ok(ExaminedV3 { revision, keys, hash_kv, alarms, told_down_to })
+}
+
+async fn hash_of(trial: &TestRestore, revision: Revision) -> Result<Option<HashKv>, BackupError> {
+    match trial.client.hash_kv(revision).await {
+        Ok(hash) => Ok(Some(hash)),
+        // Older versions have no hash for the revision of a compaction.
+        Err(error) if error.is_unsupported() || matches!(error, EtcdError::Compacted { .. }) => Ok(None),
+        Err(error) => Err(BackupError::from_restored_copy(error)),
+    }
 }
 
 async fn examine_v2(opened: &Opened, release: &Release, work_dir: &Path) -> Result<Option<V2Tree>, BackupError> {

@@ -13,3 +13,4 @@ pub(super) mod v2;
 pub mod v2_compare;
 pub(super) mod v3;
 pub(super) mod v3_compare;
+pub(super) mod witnesses;

@@ -78,6 +78,8 @@ pub enum V3Compare {
     HashKv,
     /// By a digest of all keys at the restored revision.
     Digest,
+    /// By the keys in the snapshots of other members. No client waits for that, and no page of keys takes a round trip.
+    Snapshots,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -133,6 +135,11 @@ pub enum Progress {
     /// Comparing the copy with the live cluster. `within` is the timeout of each request.
     Comparing {
         within: Duration,
+    },
+    /// Receiving the snapshots of the members that the backup is compared with.
+    Witnesses {
+        done: Bytes,
+        of: Bytes,
     },
     /// Encrypting or uploading the verified backup.
     Storing {

@@ -8,6 +8,7 @@ use super::request::{Purpose, Request, V2Part, V3Part};
 use super::v2::{self, TakeOutcome};
 use super::v3;
 use super::v3_compare::LiveMember;
+use super::witnesses::MemberHashes;
 use crate::backup::error::BackupError;
 use crate::backup::formats::directory::PartDir;
 use crate::backup::formats::manifest::{
@@ -38,6 +39,8 @@ pub(in crate::backup) struct Circumstances<'a> {
     pub recipients: &'a [String],
     /// Set if an upload follows the snapshot.
     pub arrival: Option<Arrival>,
+    /// The other members, which are asked if no witness confirms the backup.
+    pub reserve: &'a [LiveMember<'a>],
 }
 
 /// The source member's identity and raft index.
@@ -48,12 +51,14 @@ struct Identity {
 }
 
 /// A backup's contents, with the checks that it has passed.
+#[derive(Default)]
 struct Parts {
     v3: Option<V3Content>,
     v2: Option<V2Content>,
     key_count: Option<u64>,
     checks: Vec<Check>,
     users: SnapshotUsers,
+    hashes: MemberHashes,
 }
 
 /// The programs whose keys are in a snapshot, as far as they need more than the snapshot.
@@ -78,7 +83,8 @@ impl SnapshotUsers {
 #[derive(Clone, Copy)]
 struct Attempt<'a> {
     request: &'a Request<'a>,
-    follower: Option<LiveMember<'a>>,
+    witnesses: &'a [LiveMember<'a>],
+    reserve: &'a [LiveMember<'a>],
     /// `None` without a test restore.
     release: Option<&'a Release>,
     dir: &'a Path,
@@ -89,6 +95,7 @@ struct Attempt<'a> {
 pub(in crate::backup) struct HiddenBackup {
     part: PartDir,
     manifest: Manifest,
+    pub hashes: MemberHashes,
 }
 
 impl HiddenBackup {
@@ -104,11 +111,11 @@ impl HiddenBackup {
 
 /// Takes one backup. On error, nothing is left behind.
 ///
-/// Compares the test restore with `follower`, which spares the source the reads.
+/// Compares the test restore with `witnesses`, which spares the source the reads.
 pub(in crate::backup) async fn take_hidden(
     request: &Request<'_>,
-    follower: Option<LiveMember<'_>>,
-    Circumstances { record, purpose, setup, recipients, arrival }: Circumstances<'_>,
+    witnesses: &[LiveMember<'_>],
+    Circumstances { record, purpose, setup, recipients, arrival, reserve }: Circumstances<'_>,
 ) -> Result<HiddenBackup, BackupError> {
     let started = Instant::now();
     let part = PartDir::create(request.dir, request.id)?;
@@ -117,7 +124,8 @@ pub(in crate::backup) async fn take_hidden(
         Verify::Restore => Some(Release::find(&request.tools).await?),
         Verify::Hash => None,
     };
-    let attempt = Attempt { request, follower, release: release.as_ref(), dir: part.path(), arrival: arrival.as_ref() };
+    let attempt =
+        Attempt { request, witnesses, reserve, release: release.as_ref(), dir: part.path(), arrival: arrival.as_ref() };
     let parts = collect(attempt).await?;
     let setup = write_setup(part.path(), &setup, recipients, parts.users)?;
     let manifest = Manifest {
@@ -148,7 +156,7 @@ pub(in crate::backup) async fn take_hidden(
         compression: None,
     };
     manifest.write(part.path()).await?;
-    Ok(HiddenBackup { part, manifest })
+    Ok(HiddenBackup { part, manifest, hashes: parts.hashes })
 }
 
 async fn identify(request: &Request<'_>) -> Result<Identity, BackupError> {
@@ -190,12 +198,10 @@ async fn collect(attempt: Attempt<'_>) -> Result<Parts, BackupError> {
 /// backup nor newer than that backup's end, because etcd skips v3 entries up to the index recorded in the db.
 async fn take_parts(attempt: Attempt<'_>) -> Result<TakeOutcome<Parts>, BackupError> {
     let Attempt { request, dir, arrival, .. } = attempt;
-    let mut parts = Parts { v3: None, v2: None, key_count: None, checks: Vec::new(), users: SnapshotUsers::default() };
+    let mut parts = Parts::default();
     let mut saved = None;
     if let Some(part) = request.v3 {
         let taken = v3::save(request, part, dir, arrival, &mut parts.checks).await?;
-        // A compaction may have overtaken the snapshot. Only retention reads the count, so the backup does without.
-        parts.key_count = request.source.client.count_keys_at(taken.content().revision).await.ok();
         parts.v3 = Some(taken.content());
         saved = Some((part, taken));
     }
@@ -207,25 +213,29 @@ async fn take_parts(attempt: Attempt<'_>) -> Result<TakeOutcome<Parts>, BackupEr
         }
     }
     let snapshot = dir.join(SNAPSHOT);
-    let (restored, users) = tokio::join!(
+    // A member would walk its whole index to count the keys, and its writes would wait.
+    let hash = async { saved.as_ref()?.1.hash(dir).await };
+    let (restored, hash, users) = tokio::join!(
         test_restore(attempt, saved.as_ref(), pulled.as_ref(), &mut parts),
+        hash,
         SnapshotUsers::find(&snapshot)
     );
     restored?;
-    Ok(TakeOutcome::Done(Parts { users, ..parts }))
+    Ok(TakeOutcome::Done(Parts { users, key_count: hash.map(|hash| hash.keys), ..parts }))
 }
 
 async fn test_restore(
-    Attempt { request, follower, release, dir, .. }: Attempt<'_>,
+    Attempt { request, witnesses, reserve, release, dir, .. }: Attempt<'_>,
     saved: Option<&(V3Part, v3::Saved)>,
     pulled: Option<&v2::Pulled>,
     parts: &mut Parts,
 ) -> Result<(), BackupError> {
     let Some(release) = release else { return Ok(()) };
     if let Some((part, saved)) = saved {
-        let (content, checks) = v3::verify_by_restore(request, *part, follower, (release, dir), saved).await?;
-        parts.v3 = Some(content);
-        parts.checks.extend(checks);
+        let tested = v3::verify_by_restore(request, *part, (witnesses, reserve), (release, dir), saved).await?;
+        parts.v3 = Some(tested.content);
+        parts.checks.extend(tested.checks);
+        parts.hashes = tested.hashes;
     }
     if let Some(pulled) = pulled {
         let db = saved.map(|(_, saved)| saved);

@@ -4,11 +4,14 @@ use std::io::{self, Read as _};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use tokio::sync::OnceCell;
+
 use super::programs::{Release, deadline_for};
 use super::receive::{Received, receive};
-use super::request::{Progress, Request, V3Part};
+use super::request::{Progress, Request, V3Compare, V3Part};
 use super::test_restore::{Start, TestRestore};
 use super::v3_compare::{LiveMember, LiveSummary, ReadPlan, Verified};
+use super::witnesses::{self, MemberHashes, hash_witnesses};
 use crate::backup::error::BackupError;
 use crate::backup::formats::checksum::Checksum;
 use crate::backup::formats::directory;
@@ -16,7 +19,7 @@ use crate::backup::formats::manifest::{Check, SNAPSHOT, V3Content};
 use crate::backup::stores::arriving::Arrival;
 use crate::erased::tasks;
 use crate::etcd::snapshot::SnapshotFacts;
-use crate::etcd::{Client, SnapshotDb};
+use crate::etcd::{Client, KeysHash, SnapshotDb};
 use crate::units::{Bytes, Hinted, RaftIndex, Revision};
 
 /// The size of the digest at the end of a snapshot, which is not part of the database.
@@ -34,9 +37,18 @@ pub(in crate::backup) struct Saved {
     revision: Revision,
     /// Every raft snapshot up to this index was on the member's disk, with its db, before this snapshot was taken.
     pub applied: RaftIndex,
+    hash: OnceCell<Option<KeysHash>>,
 }
 
 impl Saved {
+    /// Reads the whole file in `dir`, once. Returns `None` if it is unreadable, which a test restore then reports.
+    pub(in crate::backup) async fn hash(&self, dir: &Path) -> Option<KeysHash> {
+        let revision = self.revision;
+        let read =
+            async || SnapshotDb::read(&dir.join(SNAPSHOT), move |db| db.hash_keys(revision)).await.ok().flatten();
+        *self.hash.get_or_init(read).await
+    }
+
     pub(in crate::backup) fn content(&self) -> V3Content {
         V3Content { size: self.facts.size, sha256: self.facts.sha256, revision: self.revision, keys: None }
     }
@@ -82,17 +94,26 @@ pub(in crate::backup) async fn save(
     });
     let revision =
         SnapshotDb::read(&path, |db| Ok(db.revisions()?.current)).await.unwrap_or_default().max(min_revision);
-    Ok(Saved { facts, checksum, min_revision, revision, applied })
+    Ok(Saved { facts, checksum, min_revision, revision, applied, hash: OnceCell::new() })
 }
 
-/// Restores the snapshot, starts it, and compares it with `follower` or with the member that it was taken from.
+/// A test restore that has passed.
+pub(in crate::backup) struct Tested {
+    pub content: V3Content,
+    pub checks: Vec<Check>,
+    /// Empty unless snapshots were compared. It includes the source.
+    pub hashes: MemberHashes,
+}
+
+/// Restores the snapshot, starts it, and compares it with `witnesses`, or with the member that it was taken from. Only a
+/// comparison of snapshots uses more than the first of them. If they do not confirm it, `reserve` votes too.
 pub(in crate::backup) async fn verify_by_restore(
     request: &Request<'_>,
     part: V3Part,
-    follower: Option<LiveMember<'_>>,
+    (witnesses, reserve): (&[LiveMember<'_>], &[LiveMember<'_>]),
     (release, dir): (&Release, &Path),
     saved: &Saved,
-) -> Result<(V3Content, Vec<Check>), BackupError> {
+) -> Result<Tested, BackupError> {
     let path = dir.join(SNAPSHOT);
     let size = saved.facts.size;
     let data_dir = dir.join("trial-v3");
@@ -115,18 +136,58 @@ pub(in crate::backup) async fn verify_by_restore(
         (request.progress)(Progress::Comparing { within });
         Ok::<_, BackupError>(copy)
     };
-    let read_live = async { Ok(follower.unwrap_or(source).summarize(part.compare, &plan).await) };
-    let (live, copy) = tokio::try_join!(read_live, restore)?;
+    let follower = witnesses.first().copied();
+    let summarize = async || follower.unwrap_or(source).summarize(part.compare, &plan).await;
+    let read_live = async {
+        Ok(match part.compare {
+            V3Compare::Snapshots => (None, hash_witnesses(witnesses, revision, (dir, size), request.progress).await),
+            V3Compare::HashKv | V3Compare::Digest => (Some(summarize().await), MemberHashes::new()),
+        })
+    };
+    let ((live, mut hashes), copy) = tokio::try_join!(read_live, restore)?;
+    let vote = async |hashes: &mut MemberHashes, own: KeysHash| {
+        let silent = witnesses.iter().chain(reserve).filter(|member| !hashes.contains_key(member.name));
+        let silent: Vec<LiveMember<'_>> = silent.copied().collect();
+        hashes.extend(hash_witnesses(&silent, revision, (dir, size), request.progress).await);
+        match witnesses::majority_against(own, hashes) {
+            Some(name) => Err(BackupError::Outvoted { source_member: source.name.clone(), majority: name.clone() }),
+            None => Ok(()),
+        }
+    };
     let compared = async {
         check_revision(&copy.client, revision, saved).await?;
-        compare(part, (follower, source), live, &copy.client, &plan).await
+        let has_hashes = live.is_none() && (witnesses.is_empty() || !hashes.is_empty());
+        // The copy has the snapshot's bytes. Its count shows that etcd finds the same keys in them.
+        if has_hashes
+            && let Some(own) = saved.hash(dir).await
+            && copy.client.count_keys_at(revision).await.map_err(BackupError::from_restored_copy)? == own.keys
+        {
+            if !hashes.is_empty() && hashes.values().all(|hash| *hash != own) {
+                vote(&mut hashes, own).await?;
+            }
+            let checks = witnesses::checks(own, &hashes);
+            hashes.insert(source.name.clone(), own);
+            return Ok((None, checks));
+        }
+        let live = match live {
+            Some(live) => live,
+            None => summarize().await,
+        };
+        let (Verified { check, keys }, problem) = compare(part, (follower, source), live, &copy.client, &plan).await?;
+        if problem.is_some()
+            && !reserve.is_empty()
+            && let Some(own) = saved.hash(dir).await
+        {
+            vote(&mut MemberHashes::new(), own).await?;
+        }
+        Ok::<_, BackupError>((keys, problem.into_iter().chain([check]).collect()))
     };
     let compared = compared.await;
     copy.stop().await;
     let removed = tokio::fs::remove_dir_all(&data_dir).await;
-    let (Verified { check, keys }, follower_problem) = compared?;
+    let (keys, checks) = compared?;
     removed.map_err(|error| BackupError::file(&data_dir, &error))?;
-    Ok((V3Content { revision, keys, ..saved.content() }, follower_problem.into_iter().chain([check]).collect()))
+    Ok(Tested { content: V3Content { revision, keys, ..saved.content() }, checks, hashes })
 }
 
 /// The copy may be ahead of the snapshot, because its leases expire while it runs.

@@ -9,7 +9,7 @@ fn names(drift: &Drift) -> Vec<(Check, Option<String>)> {
 
 #[test]
 fn no_check_disappears_with_its_source() {
-    let mut whole = scenario(healthy("3.5.37")).policy(|policy| policy.compare_small = Toggle::Off);
+    let mut whole = scenario(healthy("3.5.37")).policy(|policy| policy.compare_harmlessly = Toggle::Off);
     whole.memory.log_until = Some(Ok(now()));
     whole.memory.log_damage = Some(Vec::new());
     assert!(whole.drift().is_clear(), "{}", drift_text(&whole.drift(), Style::plain(100)));
@@ -62,7 +62,7 @@ fn a_damaged_baseline_is_reported_even_after_an_observation_has_filled_it() {
 fn only_the_gap_is_ignored_and_not_the_finding() {
     let ignoring = |situation| {
         scenario(situation).policy(|policy| {
-            policy.compare_small = Toggle::Off;
+            policy.compare_harmlessly = Toggle::Off;
             policy.ignore_unknown = ["leader-stable".to_owned(), "no-alarm".to_owned()].into();
         })
     };

@@ -39,6 +39,7 @@ impl Driver<'_> {
             None => Wait::new(gates, self.clock.elapsed()),
         };
         let awaits_cluster_version = gates.iter().any(|gate| matches!(gate, Gate::ClusterVersion { .. }));
+        let mut is_unchanged = stage == GateStage::Before || std::mem::take(&mut self.was_step_skipped);
         let mut logs: Option<Logs> = None;
         let mut member_logs: Option<LogWatch> = None;
         let mut next_read = self.clock.elapsed() + READ_INTERVAL;
@@ -46,7 +47,7 @@ impl Driver<'_> {
             let ask_health = wait.should_check_health(self.clock.elapsed());
             let observed_at = self.world.clock.stopwatch();
             // A step's preceding gates are often the same as the previous step's final gates.
-            let may_reuse = ask_health && stage == GateStage::Before;
+            let may_reuse = std::mem::take(&mut is_unchanged) && ask_health;
             let unresponsive = self.observer.pending_host();
             let poll_started = self.clock.elapsed();
             let timeout = wait.timeout();

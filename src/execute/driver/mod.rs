@@ -76,6 +76,7 @@ pub(crate) async fn drive(
         clock: world.clock.stopwatch(),
 
         must_observe_again: false,
+        was_step_skipped: false,
         log_cleared_for: None,
         unopposed: None,
         watcher,
@@ -118,6 +119,8 @@ struct Driver<'a> {
     clock: Stopwatch<'a>,
     /// A hook has run since then, which may have done anything to the cluster, or a log was cleared.
     must_observe_again: bool,
+    /// The last effect concerned the whole cluster and found nothing to do, so the observation before it still holds.
+    was_step_skipped: bool,
     /// The last step whose member was shown to have a log that is safe to restart on.
     log_cleared_for: Option<StepId>,
     /// The last moment at which no person and no host had an objection.
@@ -256,8 +259,7 @@ impl<'a> Driver<'a> {
                     }
                     // Such a hook may send clients back to the member.
                     if operation.hook_point() == Some(HookPoint::AfterStart) {
-                        let gates: Vec<Gate> =
-                            step.after.iter().filter(|gate| !gate.is_fixed_wait()).cloned().collect();
+                        let gates: Vec<Gate> = step.after.iter().filter(|gate| !gate.is_watch()).cloned().collect();
                         match self.await_gates(step, GateStage::After, &gates, stop, stop_written).await {
                             Some(Entry::StepDone { .. }) => {}
                             Some(failure) => {
@@ -271,7 +273,8 @@ impl<'a> Driver<'a> {
                         }
                     }
                     self.must_observe_again |= operation.hook_point().is_some();
-                    let effect = OperationRef::new(index, operation);
+                    let through = self.performer.last_sent_with(operation);
+                    let effect = OperationRef { through, ..OperationRef::new(index, operation) };
                     match self.write(Entry::Intent { step: step.id, effect: effect.clone() }) {
                         // A shared state renews its lock with each intent.
                         Err(ExecuteError::State(error)) if !lock_lost && error.is_lost_lock() => {
@@ -301,6 +304,8 @@ impl<'a> Driver<'a> {
                         }
                     }
                     self.link.excuses = 0;
+                    self.was_step_skipped =
+                        matches!((operation, &result), (Operation::Cluster(_), EffectResult::Skipped { .. }));
                     self.write(Entry::Outcome { step: step.id, effect, result, took_ms })?;
                 }
             }

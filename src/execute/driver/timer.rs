@@ -46,7 +46,9 @@ impl Driver<'_> {
 
     /// Checks the timer if it may have expired. Its fence would refuse a script, but not a hook on the controller.
     pub(super) async fn check_timer(&mut self, step: &Step, operation: Operation<'_>, stop: &mut StopSignal) {
-        let is_long_ago = |at: Stopwatch<'_>| at.age() > TIMER_DELAY / 2;
+        // A host that has the whole turn checks the timer itself.
+        let has_sent_turn = self.performer.has_sent_turn();
+        let is_long_ago = |at: Stopwatch<'_>| at.age() > TIMER_DELAY / 2 && !has_sent_turn;
         self.timer.was_released = self.performer.is_member_released().await;
         self.timer.releases += u32::from(self.timer.was_released);
         let may_have_expired = self.timer.is_in_doubt
@@ -54,11 +56,6 @@ impl Driver<'_> {
             || self.timer.latest.is_some_and(|(_, at)| is_long_ago(at));
         let is_stop_repeated = phase_before(operation) == TurnPhase::Stopping
             && self.timer.latest.is_some_and(|(phase, _)| phase == TurnPhase::Stopping);
-        // Without a timer, nothing starts a member that has stopped after all, so the gates of its stop cannot pass again.
-        if is_stop_repeated && self.performer.timed_member().is_none() && self.performer.is_member_stopped(step).await {
-            self.must_observe_again = false;
-            self.observer.ready_at = None;
-        }
         while may_have_expired && self.performer.timed_member().is_some() && self.link.ending.is_none() {
             match self.performer.check_timer(step, phase_before(operation), &mut self.observer).await {
                 // A rollback begins with whatever it finds.
@@ -70,7 +67,12 @@ impl Driver<'_> {
                 // The effect is left to the fence, and reports what is wrong with the host.
                 Err(_) => {}
             }
-            return;
+            break;
+        }
+        // Without a timer, nothing starts a member that has stopped after all, so the gates of its stop cannot pass again.
+        if is_stop_repeated && self.performer.timed_member().is_none() && self.performer.is_member_stopped(step).await {
+            self.must_observe_again = false;
+            self.observer.ready_at = None;
         }
     }
 

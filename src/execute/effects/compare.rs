@@ -1,18 +1,26 @@
-//! Checks that all members have the same data by comparing `HashKV` at one revision, which also works across minor
-//! versions. If a member's version lacks `HashKV`, all keys are read instead.
+//! Checks that all members have the same data by comparing hashes at one revision, which also works across minor versions.
+//! Those of a small database come from `HashKV`, and those of a large one from snapshots. Failing that, all keys are read.
 
 use std::time::Duration;
 
+use super::Performer;
+use crate::backup::MemberHashes;
 use crate::erased::join_all;
+use crate::erased::try_join_all;
+use crate::etcd::EtcdAdmin;
 use crate::etcd::{Consistency, EtcdError};
 use crate::execute::effects::pending::PendingResponses;
 use crate::execute::effects::{compare_keys, done, failed, skipped};
+use crate::execute::interfaces::environment::HostWork;
 use crate::execute::interfaces::environment::{Environment, Events};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
+use crate::execute::interfaces::event::Event;
 use crate::facts::inventory::HashKv;
 use crate::journal::{Detail, EffectResult};
 use crate::knowledge::Feature;
-use crate::plan::model::{Kind, Plan, StepId};
+use crate::plan::model::Moment;
+use crate::plan::model::{Plan, StepId};
+use crate::units::Bytes;
 use crate::units::{MemberName, Revision, fix};
 
 /// The sink for progress events, and the step that they belong to.
@@ -41,11 +49,23 @@ pub async fn across_elections(world: &Environment<'_>, compare: impl AsyncFn() -
     }
 }
 
-/// Compares all members at the lowest current revision among them.
-pub async fn compare(world: &Environment<'_>, progress: ProgressSink<'_>, plan: &Plan) -> Performed {
+/// The members that are compared.
+pub(super) type Compared<'a> = Vec<(&'a MemberName, &'a dyn EtcdAdmin)>;
+
+/// Compares the members at the lowest current revision among them.
+pub async fn compare(performer: &Performer<'_>, step: StepId, moment: Moment) -> Performed {
+    let Performer { world, plan, .. } = *performer;
+    let takes_part = |name: &MemberName| moment == Moment::AtTheEnd || plan.keeps(name);
+    let members: Compared<'_> =
+        world.present().filter(|(name, _)| takes_part(name)).map(|(name, member)| (name, member.client)).collect();
+    if moment == Moment::BeforeFirstStop
+        && let Some(verdict) = by_backup(&performer.backup_hashes, &members)
+    {
+        return Ok(verdict);
+    }
     // Replaced data is from an earlier time, and so are its users and passwords.
     let is_data_replaced = plan.replacement().is_some();
-    match compare_data(world, progress, plan.kind).await {
+    match across_elections(world, async || compare_data(world, (performer.events, step), plan, &members).await).await {
         Err(ExecuteError::Etcd(EtcdError::Denied { .. })) if is_data_replaced => Ok(skipped(
             "the members were not compared, because authentication is enabled and these credentials cannot read all \
              keys",
@@ -54,22 +74,39 @@ pub async fn compare(world: &Environment<'_>, progress: ProgressSink<'_>, plan: 
     }
 }
 
-async fn compare_data(world: &Environment<'_>, progress: ProgressSink<'_>, kind: Kind) -> Performed {
-    let versions = join_all(world.present().map(|(_, member)| member.client.version())).await;
+/// Returns `None` unless the backup's verification has read every member.
+fn by_backup(hashes: &MemberHashes, members: &Compared<'_>) -> Option<EffectResult> {
+    let each = members.iter().map(|&(name, _)| Some((name, HashKv::from(*hashes.get(name)?))));
+    let responses: Vec<(&MemberName, HashKv)> = each.collect::<Option<_>>()?;
+    verdict(responses.first()?.1.revision, &responses)
+}
+
+async fn compare_data(
+    world: &Environment<'_>,
+    progress: ProgressSink<'_>,
+    plan: &Plan,
+    members: &Compared<'_>,
+) -> Performed {
+    let versions = join_all(members.iter().map(|(_, client)| client.version())).await;
     let versions = versions.into_iter().map(|version| Ok(version?.server)).collect::<Result<Vec<_>, ExecuteError>>()?;
     let Some(oldest) = versions.iter().min() else {
         return Ok(skipped("there are no members"));
     };
     let features = world.knowledge.features(oldest);
     // The hash covers only v3 keys, but a rollback must end by verifying all data.
-    let includes_v2 = kind.rolls_back() && features.has(Feature::V2Api);
+    let includes_v2 = plan.kind.rolls_back() && features.has(Feature::V2Api);
     if !features.has(Feature::HashKv) || (includes_v2 && has_v2_keys(world).await?) {
-        return compare_keys::compare(world, progress, oldest).await;
+        return compare_keys::compare(world, progress, members, oldest).await;
     }
-    match by_hash(world, progress).await {
-        // Up to 3.4, HashKV fails at exactly the compacted revision, although the keys can be read there.
-        Ok(None) | Err(ExecuteError::Etcd(EtcdError::Compacted { .. })) => {
-            compare_keys::compare(world, progress, oldest).await
+    let hashed = match world.host_work {
+        Some(work) if plan.summary.compares_snapshots => by_snapshots(work, progress, members).await,
+        _ => by_hash(world, progress, members).await,
+    };
+    match hashed {
+        // Up to 3.4, HashKV fails at exactly the compacted revision, although the keys can be read there. And the controller
+        // may have no space for a snapshot.
+        Ok(None) | Err(ExecuteError::Etcd(EtcdError::Compacted { .. } | EtcdError::Sink { .. })) => {
+            compare_keys::compare(world, progress, members, oldest).await
         }
         Ok(Some(verdict)) => Ok(verdict),
         Err(error) => Err(error),
@@ -88,27 +125,53 @@ async fn has_v2_keys(world: &Environment<'_>) -> Result<bool, ExecuteError> {
     Ok(keys > 0)
 }
 
-/// Returns `None` if a compaction came between the members' responses in every attempt.
-async fn by_hash(world: &Environment<'_>, progress: ProgressSink<'_>) -> Result<Option<EffectResult>, ExecuteError> {
-    for _ in 0..MAX_ATTEMPTS {
-        let statuses = join_all(world.present().map(|(_, member)| member.client.status())).await;
-        let mut lowest: Option<Revision> = None;
-        for status in statuses {
-            let status = status?;
-            lowest = Some(lowest.map_or(status.revision, |lowest| lowest.min(status.revision)));
+/// Returns the revision that all members have reached, and the size of the largest database.
+async fn common_revision(members: &Compared<'_>) -> Result<(Revision, Bytes), ExecuteError> {
+    let statuses = try_join_all(members.iter().map(|(_, client)| client.status())).await?;
+    let revision = statuses.iter().map(|status| status.revision).min().unwrap_or_default();
+    Ok((revision, statuses.iter().map(|status| status.db_size).max().unwrap_or_default()))
+}
+
+/// Returns `None` if a member has compacted the revision before its snapshot began.
+async fn by_snapshots(
+    work: &dyn HostWork,
+    (events, step): ProgressSink<'_>,
+    members: &Compared<'_>,
+) -> Result<Option<EffectResult>, ExecuteError> {
+    if members.len() < 2 {
+        return Ok(Some(skipped("there is only one member")));
+    }
+    let (revision, size) = common_revision(members).await?;
+    let names: Vec<&MemberName> = members.iter().map(|(name, _)| *name).collect();
+    let reported = parking_lot::Mutex::new(vec![0; names.len()]);
+    let progress = |position: usize, done: Bytes, total: Bytes| {
+        let mebibytes = done.0 >> 20;
+        if std::mem::replace(&mut reported.lock()[position], mebibytes) != mebibytes || done == total {
+            let name = names[position];
+            events(Event::transfer(step, Some(name), format!("a snapshot of {name}"), done, Some(total), None));
         }
-        let Some(revision) = lowest else {
-            return Ok(Some(skipped("there are no members")));
-        };
-        let longest = world.present().map(|(_, member)| member.client.hash_deadline()).max().unwrap_or_default();
-        let (events, step) = progress;
-        let names = world.present().map(|(name, _)| name);
+    };
+    let hashes = work.hash_snapshots(&names, (revision, size), &progress).await?;
+    let responses: Option<Vec<_>> = names.iter().zip(hashes).map(|(name, hash)| Some((*name, hash?.into()))).collect();
+    Ok(responses.and_then(|responses| verdict(revision, &responses)))
+}
+
+/// Returns `None` if a compaction came between the members' responses in every attempt.
+async fn by_hash(
+    world: &Environment<'_>,
+    (events, step): ProgressSink<'_>,
+    members: &Compared<'_>,
+) -> Result<Option<EffectResult>, ExecuteError> {
+    for _ in 0..MAX_ATTEMPTS {
+        let (revision, _) = common_revision(members).await?;
+        let longest = members.iter().map(|(_, client)| client.hash_deadline()).max().unwrap_or_default();
+        let names = members.iter().map(|(name, _)| *name);
         let pending = PendingResponses::new(events, step, "the hash of all data", longest, names);
-        let each = world.present().map(|(name, member)| pending.track(name, member.client.hash_kv(revision)));
-        let responses = join_all(each).await;
+        let responses =
+            join_all(members.iter().map(|(name, client)| pending.track(name, client.hash_kv(revision)))).await;
         let mut hashes = Vec::new();
-        for (name, response) in world.present().map(|(name, _)| name).zip(responses) {
-            hashes.push((name, response?));
+        for ((name, _), response) in members.iter().zip(responses) {
+            hashes.push((*name, response?));
         }
         if let Some(verdict) = verdict(revision, &hashes) {
             return Ok(Some(verdict));
@@ -138,9 +201,7 @@ fn verdict(revision: Revision, responses: &[(&MemberName, HashKv)]) -> Option<Ef
 }
 
 fn list(responses: &[(&MemberName, HashKv)]) -> String {
-    let one = |(name, response): &(&MemberName, HashKv)| {
-        format!("{name} {:08x} (compacted at {})", response.hash, response.compact_revision)
-    };
+    let one = |(name, response): &(&MemberName, HashKv)| format!("{name} {:08x}", response.hash);
     responses.iter().map(one).collect::<Vec<_>>().join(", ")
 }
 

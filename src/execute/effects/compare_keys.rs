@@ -24,14 +24,17 @@ enum Compared {
 }
 
 /// Reads and compares all keys of all members. `version` is the oldest version that any member runs.
-pub async fn compare(world: &Environment<'_>, (events, step): ProgressSink<'_>, version: &Version) -> Performed {
+pub async fn compare(
+    world: &Environment<'_>,
+    (events, step): ProgressSink<'_>,
+    members: &[(&MemberName, &dyn EtcdAdmin)],
+    version: &Version,
+) -> Performed {
     let features = world.knowledge.features(version);
-    let members: Vec<(&MemberName, &dyn EtcdAdmin)> =
-        world.present().map(|(name, member)| (name, member.client)).collect();
     let slowest = world.members.values().map(|member| member.client.deadline()).max().unwrap_or_default();
     events(Event::transfer(step, None, "reading all keys of every member", Bytes(0), None, Some(slowest)));
-    let v3 = if features.has(Feature::V3Api) { v3(world, &members).await? } else { Compared::Nothing };
-    let v2 = if features.has(Feature::V2Api) { v2(&members).await? } else { Compared::Nothing };
+    let v3 = if features.has(Feature::V3Api) { v3(world, members).await? } else { Compared::Nothing };
+    let v2 = if features.has(Feature::V2Api) { v2(members).await? } else { Compared::Nothing };
     let mut differences = Vec::new();
     let mut equal = |key_space: Compared| match key_space {
         Compared::Nothing => None,

@@ -68,9 +68,6 @@ async fn stage_data(
 /// seven seconds to transfer leadership to one of them (`TransferLeadership`, 3.1 and later).
 const PEER_LOSS_DELAY: Duration = Duration::from_millis(300);
 
-/// How long requests have to finish on a stopping member, before its clients' connections are reset.
-const CLIENT_GRACE: Duration = Duration::from_millis(300);
-
 /// Stops the followers in parallel, and the leader a moment later. If it were stopped with them, it would try for
 /// seconds to transfer leadership. If any member does not stop, the others are restarted, because no data has been
 /// replaced yet.
@@ -93,7 +90,7 @@ pub async fn stop_all(
     {
         host_work.read_holdings(&performer.turn(step, first)).await?;
     }
-    let (observation, pids) = tokio::join!(observer.observation(&[], false), find_pids(performer, members));
+    let observation = observer.observation(&[], false).await;
     let leader = observation.leader().cloned();
     if let Some(refused) = check_bump_suffices(performer, leader.as_ref()).await? {
         return Ok(refused);
@@ -115,8 +112,7 @@ pub async fn stop_all(
         if !outcomes.is_empty() {
             performer.world.clock.sleep(PEER_LOSS_DELAY).await;
         }
-        let each =
-            wave.iter().map(async |name| (*name, stop_one(performer, name, pids.get(name).copied(), timeout).await));
+        let each = wave.iter().map(async |name| (*name, stop_one(performer, name, timeout).await));
         outcomes.extend(join_all(each).await);
     }
     let mut stopped = Vec::new();
@@ -187,54 +183,13 @@ pub fn quorum_started_since_plan(plan: &Plan, running: usize) -> Option<String> 
     })
 }
 
-/// Returns the processes whose clients can be dropped.
-async fn find_pids<'m>(performer: &Performer<'_>, members: &'m [MemberName]) -> BTreeMap<&'m MemberName, u32> {
-    if performer.world.host_work.is_none() {
-        return BTreeMap::new();
-    }
-    let each = members.iter().map(async |name| {
-        match performer.world.member(name).ok()?.runtime.is_running(Digest::Skip).await.ok()? {
-            MemberNow::Running(now) => Some((name, now.pid)),
-            MemberNow::Stopped => None,
-        }
-    });
-    join_all(each).await.into_iter().flatten().collect()
-}
-
-async fn stop_one(
-    performer: &Performer<'_>,
-    name: &MemberName,
-    pid: Option<u32>,
-    timeout: Span,
-) -> Result<StopOutcome, ExecuteError> {
+async fn stop_one(performer: &Performer<'_>, name: &MemberName, timeout: Span) -> Result<StopOutcome, ExecuteError> {
     let member = performer.world.member(name)?;
     if let Some(host_work) = performer.world.host_work {
         host_work.stop_following(name).await;
     }
     // If the disk has filled up since the data was staged, the member would not start again with any data.
-    let stop = member.runtime.stop(timeout.duration(), Room::ForStart);
-    tokio::select! {
-        biased;
-        outcome = stop => Ok(outcome?),
-        never = keep_dropping_clients(performer, name, pid) => match never {},
-    }
-}
-
-/// A stopping etcd refuses requests, but waits about seven seconds for watches to end, which they never do. The whole
-/// cluster is being stopped, so their clients lose nothing that they would have kept.
-async fn keep_dropping_clients(performer: &Performer<'_>, name: &MemberName, pid: Option<u32>) -> ! {
-    if let Some(host_work) = performer.world.host_work
-        && let Some(pid) = pid
-    {
-        // etcd closes its listeners one after another, so a client may connect again.
-        loop {
-            performer.world.clock.sleep(CLIENT_GRACE).await;
-            if !host_work.drop_clients(name, pid).await {
-                break;
-            }
-        }
-    }
-    std::future::pending().await
+    Ok(member.runtime.stop(timeout.duration(), Room::ForStart).await?)
 }
 
 /// Restarts the stopped members, and returns one sentence about each.

@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use futures_util::future::OptionFuture;
+
 use crate::erased::join_all;
 use crate::execute::effects::pending::PendingResponses;
 use crate::execute::effects::{Performer, done, failed, restart_timer, settings, skipped, stale_voters};
@@ -15,6 +17,7 @@ use crate::facts::settings::SettingsChange;
 use crate::journal::{Detail, EffectResult};
 use crate::knowledge::fatal_message;
 use crate::plan::model::{Action, BinaryChange, HandOver, MemberAction, Step};
+use crate::runtime::SentTurn;
 use crate::runtime::{
     COPY_DEADLINE, Death, Digest, Exit, Keep, MemberNow, PreparedSwap, Room, StartOutcome, StopOutcome, Swap, SwapState,
 };
@@ -236,6 +239,7 @@ pub(in crate::execute) async fn stop_member(
     observer: &mut Observer<'_>,
 ) -> Performed {
     let member = performer.world.member(&action.member)?;
+    performer.sent_turn = None;
     observer.fresh(false).await;
     if let Some(runs) = observer.version(&action.member) {
         if *runs == action.to && !action.keeps_its_binary() && runs_target_binary(member, action).await? {
@@ -252,14 +256,26 @@ pub(in crate::execute) async fn stop_member(
     if performer.stopped_at.is_empty() {
         disarm_scripts_of_all(performer).await?;
     }
-    restart_timer::arm_for_turn(performer, action).await?;
+    let sends_turn = performer.sent_after_stop(action).is_some();
+    if !sends_turn {
+        restart_timer::arm_for_turn(performer, action, None).await?;
+    }
     if let Some(refused) = observer.confirm_readiness(&step.before).await {
         return Ok(refused);
     }
     let away = member.disconnect().await;
     observer.forget(&action.member);
     performer.stopped_at.insert(action.member.clone(), performer.timestamp());
-    let stopped = member.runtime.stop(timeout.duration(), room).await;
+    if sends_turn {
+        // The host may have all of the turn even if its first response is lost.
+        performer.sent_turn = Some(SentTurn::default());
+        let turn = performer.turn_request(action, (timeout, room), observer)?;
+        performer.sent_turn = restart_timer::arm_for_turn(performer, action, Some(&turn)).await?;
+    }
+    let stopped = match OptionFuture::from(performer.sent_turn.as_mut().map(SentTurn::stopped)).await.flatten() {
+        Some(stopped) => stopped,
+        None => member.runtime.stop(timeout.duration(), room).await,
+    };
     drop(away);
     match stopped? {
         StopOutcome::Stopped { took, exit } => {
@@ -331,7 +347,13 @@ pub(in crate::execute) async fn swap(
     action: &MemberAction,
     observer: &mut Observer<'_>,
 ) -> Performed {
-    let state = install_binary(performer, &action.member, &action.binary, observer).await?;
+    let state = match OptionFuture::from(performer.sent_turn.as_mut().map(SentTurn::swapped)).await.flatten() {
+        Some(state) => {
+            performer.prepared.remove(&action.member);
+            state.inspect(|_| observer.record_binary(&action.member, action.binary.new_sha256))?
+        }
+        None => install_binary(performer, &action.member, &action.binary, observer).await?,
+    };
     performer.swapped.insert(action.member.clone(), action.to.clone());
     match state {
         SwapState::Swapped => {
@@ -379,7 +401,25 @@ pub(in crate::execute) async fn start_member(
         }
         false => start.await,
     };
-    match outcome? {
+    report_start(action, outcome?, observer)
+}
+
+/// Like [`start_member`], unless the host has been sent the start already.
+pub(super) async fn start_in_turn(
+    performer: &mut Performer<'_>,
+    action: &MemberAction,
+    timeout: Span,
+    observer: &mut Observer<'_>,
+) -> Performed {
+    observer.forget(&action.member);
+    match performer.sent_turn.take().unwrap_or_default().started().await {
+        Some(outcome) => report_start(action, outcome?, observer),
+        None => start_member(performer, action, timeout, observer).await,
+    }
+}
+
+fn report_start(action: &MemberAction, outcome: StartOutcome, observer: &mut Observer<'_>) -> Performed {
+    match outcome {
         StartOutcome::Running(started) => {
             // Waiting will not make this process run the binary that is now at its path.
             if started.exe_replaced {

@@ -8,6 +8,7 @@ mod data_move;
 pub(crate) mod data_swap;
 mod defrag;
 mod downgrade;
+mod early_checks;
 mod flushes;
 mod keys;
 pub(super) mod log_watch;
@@ -24,6 +25,7 @@ pub(super) mod restart_timer;
 mod restore;
 mod rollback;
 pub(super) mod rollback_point;
+mod sent_turn;
 mod settings;
 mod staging;
 pub(super) mod stale_voters;
@@ -34,6 +36,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::backup::ExaminedV3;
+use crate::backup::MemberHashes;
 use crate::clock::millis;
 use crate::execute::effects::log_watch::LogWatch;
 use crate::execute::effects::logs::Logs;
@@ -47,6 +50,7 @@ use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{Action, ClusterOp, HandOver, MemberAction, Operation, Plan, Step, StepId, TurnOp};
+use crate::runtime::SentTurn;
 use crate::runtime::{PreflightOutcome, PreparedSwap};
 use crate::units::{Bytes, Fix, Hinted, MemberName, Problem, Timestamp, Version, one_line};
 
@@ -72,6 +76,11 @@ pub struct Performer<'a> {
     logs: Logs,
     early_backup: Option<take_backup::EarlyBackup<'a>>,
 
+    /// What the backup's verification has found in the snapshots of the members.
+    backup_hashes: MemberHashes,
+    early_checks: early_checks::EarlyChecks<'a>,
+    /// The current member's turn, if its host was sent all of it at the stop.
+    sent_turn: Option<SentTurn>,
     /// What the test restore of this run has found.
     test_restored: Option<ExaminedV3>,
     /// This run has given the restored data today's leases or users.
@@ -96,6 +105,9 @@ impl<'a> Performer<'a> {
             stopped_at: BTreeMap::new(),
             logs: Logs::default(),
             early_backup: None,
+            backup_hashes: MemberHashes::new(),
+            early_checks: early_checks::EarlyChecks::default(),
+            sent_turn: None,
             test_restored: None,
             has_carried: false,
             bumped_to: None,
@@ -153,6 +165,14 @@ impl<'a> Performer<'a> {
         self.logs.mark(self.world).await;
         if let Operation::Turn(turn, TurnOp::Start { .. } | TurnOp::StartJoining { .. }) = operation {
             self.logs.expect(&turn.member);
+        }
+        if let Some(result) = self.early_checks.take(step.id) {
+            return result;
+        }
+        if let Operation::RollBack(_) = operation {
+            self.sent_turn = None;
+            // The run has failed, and no other member may stand in the way of this one's return.
+            observer.end_watch();
         }
         let result = self.dispatch(step, operation, observer).await;
         result.unwrap_or_else(|error| EffectResult::from_error(&error, Vec::new()))
@@ -228,10 +248,7 @@ impl<'a> Performer<'a> {
             }
             ClusterOp::Preflight { version, members } => self.preflight(step, version, members).await,
             ClusterOp::Backup(action) => take_backup::take(self, step, action).await,
-            ClusterOp::CompareData { .. } => {
-                let compare = async || compare::compare(self.world, (self.events, step.id), self.plan).await;
-                compare::across_elections(self.world, compare).await
-            }
+            ClusterOp::CompareData { moment } => compare::compare(self, step.id, *moment).await,
             ClusterOp::RepairBinary(action) => repair::repair_binary(self, action, observer).await,
             ClusterOp::RepairHost(action) => repair::repair_host(self, action).await,
             ClusterOp::FirstWrite(write) => keys::first_write(self, write).await,
@@ -357,7 +374,7 @@ impl<'a> Performer<'a> {
             TurnOp::UpdatePeerUrls(change) => peer_urls::update(self, step, name, change, observer).await,
             TurnOp::CheckPeerUrls { urls } => peer_urls::check_after_restart(self, name, urls).await,
             TurnOp::RewriteSettings => settings::rewrite(self, action).await,
-            TurnOp::Start { timeout } => member::start_member(self, action, *timeout, observer).await,
+            TurnOp::Start { timeout } => member::start_in_turn(self, action, *timeout, observer).await,
             TurnOp::LeaveCluster => Readd::new(self, action)?.leave(observer).await,
             TurnOp::JoinCluster => Readd::new(self, action)?.join(observer).await,
             TurnOp::SetDataAside => Readd::new(self, action)?.set_aside().await,

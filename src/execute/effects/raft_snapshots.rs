@@ -42,6 +42,8 @@ const SNAPSHOT_WRITE_TIMEOUT: Duration = Duration::from_secs(120);
 /// Reading more of a member's WAL than this would take longer than the no-ops.
 const MAX_WAL_READ: Bytes = Bytes::mebi(2048);
 
+const ALL_CLEAN: &str = "the new version can replay every WAL";
+
 /// One member's progress.
 struct SnapshotProgress {
     name: MemberName,
@@ -72,6 +74,12 @@ pub async fn take(performer: &Performer<'_>, step: &Step, wanted: &RaftSnapshots
     let through = performer.world.members.keys().cloned().collect();
     let request = Request { wanted, through, max_no_ops: MAX_NO_OPS + 1, events: performer.events, step: step.id };
     take_as_requested(performer.world, &request).await
+}
+
+/// Returns the result of [`take`] if that would have nothing to do. It only reads.
+pub(super) async fn skip_if_clean(world: &Environment<'_>, wanted: &RaftSnapshots) -> Option<EffectResult> {
+    let members = poll_progress(world, wanted).await.ok()?;
+    (clean_members(world, &members, wanted.accepted).await.len() == members.len()).then(|| skipped(ALL_CLEAN))
 }
 
 pub(super) async fn take_as_requested(world: &Environment<'_>, request: &Request<'_>) -> Performed {
@@ -119,7 +127,7 @@ pub(super) async fn take_as_requested(world: &Environment<'_>, request: &Request
             }
         };
         if clean.len() == members.len() {
-            return Ok(skipped("the new version can replay every WAL"));
+            return Ok(skipped(ALL_CLEAN));
         }
         let pending: Vec<&SnapshotProgress> =
             members.iter().filter(|member| !member.covers(start) && !clean.contains(&member.name)).collect();

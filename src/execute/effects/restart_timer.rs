@@ -8,14 +8,19 @@ use crate::host::HostError;
 use crate::plan::model::{Action, MemberAction, Step};
 use crate::runtime::restart_timer::{TIMER_DELAY, TimerOrder, TimerRequest, TimerState};
 use crate::runtime::{Digest, MemberNow, RuntimeError};
+use crate::runtime::{SentTurn, TurnRequest};
 use crate::units::MemberName;
 use crate::units::{Hinted, Sha256, Span};
 use futures_util::future::join_all;
 
-/// Arms the timer for the stop with which a member's turn begins.
-pub(super) async fn arm_for_turn(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
+/// Arms the timer for the stop with which a member's turn begins. If there is one, the host also gets `turn`.
+pub(super) async fn arm_for_turn(
+    performer: &Performer<'_>,
+    action: &MemberAction,
+    turn: Option<&TurnRequest<'_>>,
+) -> Result<Option<SentTurn>, ExecuteError> {
     if !performer.plan.has_timer_for(action) {
-        return Ok(());
+        return Ok(None);
     }
     let member = performer.world.member(&action.member)?;
     let new = action.binary.new_sha256;
@@ -32,9 +37,9 @@ pub(super) async fn arm_for_turn(performer: &Performer<'_>, action: &MemberActio
             action,
             "its binary was replaced already, and does not fit its present options".into(),
         );
-        return Ok(());
+        return Ok(None);
     }
-    arm(performer, action, binaries).await
+    arm(performer, action, binaries, turn).await
 }
 
 /// Arms the timer for the stop of a rollback. If that of the turn is still armed, it already leads back to the member as it was.
@@ -42,7 +47,7 @@ pub(super) async fn arm_for_rollback(performer: &Performer<'_>, action: &MemberA
     if performer.world.member(&action.member)?.host.has_timer() || !performer.plan.has_timer_for(action) {
         return Ok(());
     }
-    arm(performer, action, vec![action.binary.new_sha256]).await
+    arm(performer, action, vec![action.binary.new_sha256], None).await.map(drop)
 }
 
 /// Makes the member's present files the ones that its timer returns to.
@@ -64,14 +69,24 @@ pub(super) async fn disarm(performer: &Performer<'_>, action: &MemberAction) -> 
     }
 }
 
-async fn arm(performer: &Performer<'_>, action: &MemberAction, binaries: Vec<Sha256>) -> Result<(), ExecuteError> {
+async fn arm(
+    performer: &Performer<'_>,
+    action: &MemberAction,
+    binaries: Vec<Sha256>,
+    turn: Option<&TurnRequest<'_>>,
+) -> Result<Option<SentTurn>, ExecuteError> {
     let new_dir = performer.plan.move_of(&action.member).map(|planned| planned.record.to.as_str());
     let request = TimerRequest { member: &action.member, run: performer.run, binaries, new_dir };
-    match performer.world.member(&action.member)?.runtime.arm_timer(&request).await {
+    let runtime = &performer.world.member(&action.member)?.runtime;
+    let armed = match turn {
+        Some(turn) => runtime.send_turn(&request, turn).await.map(Some),
+        None => runtime.arm_timer(&request).await.map(|()| None),
+    };
+    match armed {
         // A full disk or a quota must not keep a member from its repair.
         Err(error @ (RuntimeError::Refused { .. } | RuntimeError::Host(HostError::Kubernetes { .. }))) => {
             warn_of_no_timer(performer, action, error.problem());
-            Ok(())
+            Ok(None)
         }
         armed => Ok(armed?),
     }
@@ -114,6 +129,11 @@ impl<'a> Performer<'a> {
         member.runtime.is_released().await.unwrap_or(false)
     }
 
+    /// Returns whether a host may be further in its member's turn than the run knows.
+    pub(in crate::execute) fn has_sent_turn(&self) -> bool {
+        self.sent_turn.is_some()
+    }
+
     /// Finds out what the timer of the step's member has done.
     pub(in crate::execute) async fn check_timer(
         &mut self,
@@ -123,9 +143,16 @@ impl<'a> Performer<'a> {
     ) -> Result<Continuation, ExecuteError> {
         let Action::Member(action) = &step.action else { return Ok(Continuation::GoOn) };
         let member = self.world.member(&action.member)?;
+        // A host that has the whole turn may be anywhere in it, so it is made to finish or undo that.
+        let phase = if self.has_sent_turn() && phase == TurnPhase::Stopped { TurnPhase::Stopping } else { phase };
         // The gates of a stop need a running member.
         let order = if phase == TurnPhase::Stopping { TimerOrder::Expire } else { TimerOrder::Resume };
-        let was_undone = match member.host.settle_timer(order).await? {
+        let state = member.host.settle_timer(order).await?;
+        if self.sent_turn.take().is_some() && self.prepared.remove(&action.member).is_some() {
+            // The host may have used the prepared file, and the swap of a second attempt makes its own.
+            let _ = member.runtime.installer().discard_swap(&member.site.binary).await;
+        }
+        let was_undone = match state {
             TimerState::Armed if member.runtime.is_released().await? => {
                 member.host.settle_timer(TimerOrder::Expire).await?;
                 self.notice(format!(

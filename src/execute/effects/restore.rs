@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::backup::{Assembled, BackupFile, ExamineBy, ExaminedV3, v2_compare};
 use crate::erased::join_all;
+use crate::etcd::Record;
 use crate::etcd::snapshot::read_trailer;
 use crate::etcd::{Consistency, EtcdAdmin, EtcdError, KeyDigest};
 use crate::execute::effects::member::with_fatal_message;
@@ -29,6 +30,9 @@ use crate::units::{Bytes, MemberName, Revision, fix, quorate};
 /// How often to compare the members with each other when the backup has no reference digest. Clients may write in
 /// between.
 const MAX_ATTEMPTS: u32 = 5;
+
+/// How many keys of a large backup each restored member is asked for.
+const SAMPLED_KEYS: usize = 32;
 
 /// Assembles a whole cluster from a v2 backup on this machine. A set that an earlier run has packed is reused.
 pub async fn assemble_all(performer: &Performer<'_>, action: &RestoreAction) -> Performed {
@@ -167,7 +171,9 @@ impl Stager<'_> {
             return Ok(None);
         }
         (self.performer.events)(Event::slow_operation(self.step.id, "test restore", None));
-        let by = ExamineBy::Hash { bump: self.bump_revision };
+        let bump = self.bump_revision;
+        let is_large = self.restore.snapshot.is_some_and(BackupFile::is_large);
+        let by = if is_large { ExamineBy::Start { bump } } else { ExamineBy::Hash { bump } };
         Ok(self.performer.world.backups.examine(&self.action.backup, by).await?.v3)
     }
 
@@ -239,7 +245,8 @@ impl Stager<'_> {
     }
 }
 
-/// Compares every member with the verified contents of the backup, key by key or by `HashKV`.
+/// Compares every member with the verified contents of the backup, key by key or by `HashKV`. Of a large one,
+/// it compares a sample.
 pub async fn compare(performer: &Performer<'_>, backup: &RestoreSource, former_members: &[MemberId]) -> Performed {
     let restore = performer.world.backups.opened(&backup.id)?;
     let mut examined = restore.examined.clone();
@@ -252,7 +259,8 @@ pub async fn compare(performer: &Performer<'_>, backup: &RestoreSource, former_m
     if let Some(reason) = find_former_member(performer, former_members).await? {
         return Ok(backup_mismatch(performer, reason));
     }
-    if is_tested_in_run(performer.plan, performer.has_carried) {
+    let is_large = restore.snapshot.is_some_and(BackupFile::is_large);
+    if !is_large && is_tested_in_run(performer.plan, performer.has_carried) {
         examined.v3 = match &performer.test_restored {
             Some(tested) if tested.keys.is_some() => Some(tested.clone()),
             Some(tested) if all_have_hash(&clients, tested, bumped).await => {
@@ -268,8 +276,16 @@ pub async fn compare(performer: &Performer<'_>, backup: &RestoreSource, former_m
             _ => performer.world.backups.examine(&backup.id, ExamineBy::Keys).await?.v3,
         };
     }
+    let sample = if is_large { sample_of(performer, backup, restore).await? } else { Vec::new() };
     let comparison = async {
         let v3 = match &examined.v3 {
+            Some(expected) if is_large => {
+                compare_sample(&clients, &sample, bumped.unwrap_or(expected.revision)).await?;
+                if let Some(bumped) = bumped {
+                    require_compacted_before(&clients, bumped).await?;
+                }
+                None
+            }
             Some(expected) => Some(match bumped {
                 Some(bumped) => compare_bumped(&clients, expected, bumped).await?,
                 None => compare_v3(&clients, expected).await?,
@@ -319,6 +335,47 @@ async fn find_former_member(
         }
     }
     Ok(None)
+}
+
+/// Returns no keys unless the controller still has the snapshot that the members were given.
+async fn sample_of(
+    performer: &Performer<'_>,
+    backup: &RestoreSource,
+    restore: OpenBackup<'_>,
+) -> Result<Vec<Record>, ExecuteError> {
+    if !restore.is_as_staged || is_replaced(restore) {
+        performer
+            .notice("the snapshot file has changed, so only the members' IDs and revisions are checked".to_owned());
+        return Ok(Vec::new());
+    }
+    performer.world.backups.newest_keys(&backup.id, SAMPLED_KEYS).await
+}
+
+/// Each host has verified the checksum of a large snapshot, and hashing all of it would block the clients that have just
+/// returned. What is left to show is that each member serves from that file.
+async fn compare_sample(
+    clients: &BTreeMap<MemberName, &dyn EtcdAdmin>,
+    sample: &[Record],
+    at: Revision,
+) -> Result<(), CompareError> {
+    require_revision(clients, at).await?;
+    let each = clients.iter().map(async |(name, client)| (name, client.find_missing(sample, at).await));
+    for (name, missing) in join_all(each).await {
+        if let Some(key) = missing? {
+            return Err(CompareError::Differs(format!("{name} differs from the backup in key {key}")));
+        }
+    }
+    Ok(())
+}
+
+async fn require_revision(clients: &BTreeMap<MemberName, &dyn EtcdAdmin>, at: Revision) -> Result<(), CompareError> {
+    for (name, status) in join_all(clients.iter().map(async |(name, client)| (name, client.status().await))).await {
+        let revision = status?.revision;
+        if revision < at {
+            return Err(CompareError::Differs(format!("{name} is at revision {revision}, but the backup is at {at}")));
+        }
+    }
+    Ok(())
 }
 
 fn is_replaced(restore: OpenBackup<'_>) -> bool {
@@ -375,8 +432,16 @@ async fn compare_bumped(
     expected: &ExaminedV3,
     bumped: Revision,
 ) -> Result<Option<KeysCompared>, CompareError> {
-    let before = Revision(bumped.0 - 1);
     let keys = compare_v3(clients, &ExaminedV3 { revision: bumped, hash_kv: None, ..expected.clone() }).await?;
+    require_compacted_before(clients, bumped).await?;
+    Ok(keys)
+}
+
+async fn require_compacted_before(
+    clients: &BTreeMap<MemberName, &dyn EtcdAdmin>,
+    bumped: Revision,
+) -> Result<(), CompareError> {
+    let before = Revision(bumped.0 - 1);
     for (name, client) in clients {
         match client.count_keys_at(before).await {
             Err(EtcdError::Compacted { .. }) => {}
@@ -384,7 +449,7 @@ async fn compare_bumped(
             Ok(_) => return Err(CompareError::Differs(format!("{name} has not marked revision {before} compacted"))),
         }
     }
-    Ok(keys)
+    Ok(())
 }
 
 async fn compare_v3(
@@ -392,12 +457,7 @@ async fn compare_v3(
     expected: &ExaminedV3,
 ) -> Result<Option<KeysCompared>, CompareError> {
     let at = expected.revision;
-    for (name, client) in clients {
-        let revision = client.status().await?.revision;
-        if revision < at {
-            return Err(CompareError::Differs(format!("{name} is at revision {revision}, but the backup is at {at}")));
-        }
-    }
+    require_revision(clients, at).await?;
     if let Some(hash) = expected.hash_kv {
         let responses = join_all(clients.iter().map(async |(name, client)| (name, client.hash_kv(at).await))).await;
         let mut comparable = true;

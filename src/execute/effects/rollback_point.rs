@@ -2,6 +2,8 @@
 
 use std::cell::Cell;
 
+use futures_util::future::OptionFuture;
+
 use crate::execute::effects::flushes::UnflushedPoint;
 use crate::execute::effects::member::copy_timeout;
 use crate::execute::effects::{Performer, done};
@@ -10,6 +12,7 @@ use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::journal::Detail;
 use crate::plan::model::{Action, ClusterOp, MemberAction, Operation, Plan, Step, StepId, TurnOp};
+use crate::runtime::SentTurn;
 use crate::runtime::{CopyRequest, FLUSH_DEADLINE, Room};
 use crate::units::{Bytes, Hinted, MemberName};
 
@@ -158,14 +161,17 @@ pub(in crate::execute) async fn take(
     let request = CopyRequest { raft_index: observer.raft_index(&action.member), ..request(performer, action) };
     let timeout = copy_timeout(size);
     let progress = performer.copy_progress(step, Some(&action.member), "copying its data", size, timeout);
-    let point = member.host.copy_data_dir(member.site, &request, timeout, &progress).await?;
+    let point = match OptionFuture::from(performer.sent_turn.as_mut().map(SentTurn::copied)).await.flatten() {
+        Some(point) => point?,
+        None => member.host.copy_data_dir(member.site, &request, timeout, &progress).await?,
+    };
     let is_in_memory = performer.copied_ahead.remove(&action.member) == Some(CopyAhead::InMemory);
     let detail = Detail::RollbackPoint { path: point.path.clone(), size: point.size, raft_index: request.raft_index };
     performer.flushes.add(UnflushedPoint { member: action.member.clone(), point, is_in_memory });
     Ok(done(detail))
 }
 
-fn request(performer: &Performer<'_>, action: &MemberAction) -> CopyRequest {
+pub(super) fn request(performer: &Performer<'_>, action: &MemberAction) -> CopyRequest {
     let basis = &performer.plan.basis;
     let listed = basis.member_list.iter().find(|listed| listed.name == action.member.as_str());
     CopyRequest {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
+use super::early_checks::EarlyChecks;
 use crate::erased::join_all;
 use crate::execute::effects::pending::PendingResponses;
 use crate::execute::effects::take_backup::EarlyBackup;
@@ -28,7 +29,7 @@ enum Checked {
     Earlier,
 }
 
-/// The early backup starts about this long before the transfer ends.
+/// The early backup and the early checks start about this long before the transfer ends.
 const BACKUP_LEAD: Duration = Duration::from_secs(1);
 
 fn is_nearly_sent(done: Bytes, total: Bytes, elapsed: Duration) -> bool {
@@ -81,13 +82,14 @@ impl Performer<'_> {
             Ok::<_, ExecuteError>((sent, fingerprints, preflighted))
         });
         // A backup from the beginning of a slow transfer would be too old at its own step.
-        let early_backup = async {
+        let early = async {
             if has_hosts {
                 nearly_sent.notified().await;
             }
-            Box::pin(EarlyBackup::take(shared, step)).await
+            tokio::join!(Box::pin(EarlyBackup::take(shared, step)), Box::pin(EarlyChecks::make(shared, step)))
         };
-        let (results, early_backup) = tokio::join!(join_all(each), early_backup);
+        let (results, (early_backup, early_checks)) = tokio::join!(join_all(each), early);
+        self.early_checks = early_checks;
         self.early_backup = early_backup;
         let mut bytes = 0;
         let mut already_there = 0;

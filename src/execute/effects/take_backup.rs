@@ -82,12 +82,14 @@ fn due_after<'p>(plan: &'p Plan, staging: &Step) -> Option<&'p BackupAction> {
 pub async fn take(performer: &mut Performer<'_>, step: &Step, action: &BackupAction) -> Performed {
     let world = performer.world;
     let events = performer.events;
-    if let Some(refused) = database_missing(world, action).await? {
+    let early = performer.early_backup.take().and_then(|early| early.if_fresh(performer.plan));
+    if early.is_none()
+        && let Some(refused) = database_missing(world, action).await?
+    {
         return Ok(refused);
     }
     let last_reported = Mutex::new(u64::MAX);
     let progress = |progress: Progress| report_progress(world, events, step, action, progress, &last_reported);
-    let early = performer.early_backup.take().and_then(|early| early.if_fresh(performer.plan));
     let has_failed = Cell::new(false);
     let backup = async {
         let taken = world.backups.take(performer.plan, performer.run, action, early, &progress).await;
@@ -99,19 +101,16 @@ pub async fn take(performer: &mut Performer<'_>, step: &Step, action: &BackupAct
     // After a failure, such as that of the link, the step may be repeated, and then makes the copies again.
     let taken = taken?;
     performer.copied_ahead.extend(copied);
+    performer.backup_hashes = taken.hashes;
     for gap in &taken.gaps {
         performer.notice(gap.observed.clone());
     }
     if let Some(problem) = &taken.prune_problem {
         performer.notice(format!("cannot remove older backups: {problem}"));
     }
-    if let Some(refused) = check_new_v2_keys(performer, action).await? {
-        return Ok(refused);
-    }
-    if let Some(refused) = check_removed_members(performer, action, &taken.dir).await? {
-        return Ok(refused);
-    }
-    Ok(done(taken.detail))
+    let (new_keys, removed) =
+        tokio::try_join!(check_new_v2_keys(performer, action), check_removed_members(performer, action, &taken.dir))?;
+    Ok(new_keys.or(removed).unwrap_or(done(taken.detail)))
 }
 
 /// A Snapshot request can crash a member whose database file is no longer at its path. etcd opens the file again in a
@@ -215,6 +214,7 @@ fn report_progress(
     let (what, done, total, timeout) = match progress {
         Progress::Snapshot { done, of } => ("snapshot", done, Some(of), None),
         Progress::V2 { done, within } => ("v2 backup", done, None, Some(within)),
+        Progress::Witnesses { done, of } => ("snapshots of other members, to compare", done, Some(of), None),
         Progress::Storing { done, of } => ("storing the backup", done, Some(of), None),
         Progress::Unpacking => ("unpacking the v2 backup for the test restore", Bytes(0), None, None),
         Progress::Restoring { within } => ("test restore", Bytes(0), None, Some(within)),
@@ -228,7 +228,10 @@ fn report_progress(
     let stall_ms = if matches!(progress, Progress::Snapshot { .. }) { client() } else { None };
     let mut last_reported = last_reported.lock();
     let mark = done.0 / PROGRESS_INTERVAL;
-    let is_transfer = matches!(progress, Progress::Snapshot { .. } | Progress::V2 { .. } | Progress::Storing { .. });
+    let is_transfer = matches!(
+        progress,
+        Progress::Snapshot { .. } | Progress::V2 { .. } | Progress::Witnesses { .. } | Progress::Storing { .. }
+    );
     if is_transfer && *last_reported == mark && Some(done) != total {
         return;
     }

@@ -288,8 +288,24 @@ impl<'p> Engine<'p> {
             return unknown_step(id);
         };
         let is_ending_early = self.early_ending(None).is_some();
-        let keep = |gate: &&Gate| !is_ending_early || !gate.is_fixed_wait();
-        Directive::Await { step, stage: GateStage::After, gates: step.after.iter().filter(keep).cloned().collect() }
+        let keep = |gate: &&Gate| !is_ending_early || !gate.is_watch();
+        let mut gates: Vec<Gate> = step.after.iter().filter(keep).cloned().collect();
+        if let Some(longer) = self.soak_of_postponed(step) {
+            for gate in gates.iter_mut().filter(|gate| matches!(gate, Gate::Soak { .. })) {
+                *gate = longer.clone();
+            }
+        }
+        Directive::Await { step, stage: GateStage::After, gates }
+    }
+
+    /// The first member of a pass soaks longest. If that one was postponed, the member that has taken its place does.
+    fn soak_of_postponed(&self, step: &Step) -> Option<&'p Gate> {
+        let rung = self.plan.rungs.iter().find(|rung| rung.steps.iter().any(|other| other.id == step.id))?;
+        let mut turns = rung.steps.iter().filter(|other| other.action.disrupts().is_some());
+        if step.action.disrupts().is_none() || turns.clone().any(|turn| self.done.contains(&turn.id)) {
+            return None;
+        }
+        turns.next()?.after.iter().find(|gate| matches!(gate, Gate::Soak { .. }))
     }
 
     fn with_member(&self, id: StepId, then: impl FnOnce(&'p Step, &'p MemberAction) -> Directive<'p>) -> Directive<'p> {

@@ -4,6 +4,7 @@ pub(super) mod alarm;
 pub(super) mod observer;
 mod votes;
 pub mod wait;
+mod watched;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -30,6 +31,12 @@ pub struct GateObservation {
     /// The leader's record of the members. It is looked up, like `broken_links`, once the gates pass without it.
     pub progress: Option<RaftProgress>,
     pub broken_links: Vec<[MemberName; 2]>,
+    /// The open watch streams of the members whose links were tried.
+    pub watch_streams: BTreeMap<MemberName, u64>,
+    /// The watched members that have applied writes since their start, and committed none.
+    pub uncommitted: BTreeSet<MemberName>,
+    /// The watched members whose process is no longer the one that the run has started.
+    pub restarted: BTreeSet<MemberName>,
 }
 
 /// The result of evaluating a step's gates.
@@ -140,6 +147,10 @@ pub fn judge(gates: &[Gate], observation: &GateObservation, steady: Duration) ->
         target.culprits.extend(one.culprits);
         target.waiting.extend(one.waiting);
     }
+    for member in &observation.restarted {
+        judgement.blame(member, format!("{member} has restarted since this run started it, so it may have crashed"));
+        judgement.hopeless = true;
+    }
     judgement.unwell = judgement.culprits.clone();
     judgement.waiting.extend(non_disruptive.waiting);
     judgement.culprits.extend(non_disruptive.culprits);
@@ -190,6 +201,10 @@ fn judge_one(gate: &Gate, observation: &GateObservation, tolerates_no_space: boo
             judgement.not_up = !judgement.passes();
         }
         Gate::CaughtUp { member, entries, .. } => caught_up(observation, member, *entries, &mut judgement),
+        Gate::Settled { member, watchers, .. } => {
+            settled(observation, member, *watchers, &mut judgement);
+            judgement.serves = true;
+        }
         Gate::ClusterVersion { minor, .. } => {
             cluster_version(observation, *minor, &mut judgement);
             judgement.serves = true;
@@ -206,6 +221,19 @@ fn judge_one(gate: &Gate, observation: &GateObservation, tolerates_no_space: boo
         Gate::Soak { .. } | Gate::V2Settle { .. } => {}
     }
     judgement
+}
+
+fn settled(observation: &GateObservation, member: &MemberName, watchers: u64, judgement: &mut Judgement) {
+    if observation.uncommitted.contains(member) {
+        judgement.blame(member, format!("{member} has not committed the writes that it has applied"));
+    }
+    votes::check_links(observation, |pair| pair.contains(member), judgement);
+    if let Some(&open) = observation.watch_streams.get(member)
+        && open < watchers
+    {
+        let what = format!("the API server has not returned to {member}, which has {open} of {watchers} watch streams");
+        judgement.blame(member, what);
+    }
 }
 
 fn cluster_version(observation: &GateObservation, minor: Minor, judgement: &mut Judgement) {
@@ -461,7 +489,8 @@ fn voters(
         };
         judgement.blame(name, format!("{name} {problem}"));
     }
-    votes::check_voters_and_links(observation, judgement);
+    votes::check_voters(observation, judgement);
+    votes::check_links(observation, |pair| pair.iter().all(|name| members.contains(name)), judgement);
 }
 
 fn list(members: &[MemberName]) -> String {

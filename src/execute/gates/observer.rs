@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
+use super::votes::Extent;
+use super::watched::Watched;
 use crate::clock::Stopwatch;
 use crate::execute::gates::{GateObservation, judge, votes};
 use crate::execute::interfaces::environment::{Environment, MemberHandle};
@@ -24,8 +26,10 @@ const OBSERVATION_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often a host is asked whether an unresponsive process is still running.
 const PROCESS_POLL_INTERVAL: Duration = Duration::from_millis(300);
 
-/// An observation can be reused for this long after its last response. A network response could be that old anyway.
-const MAX_REUSE_AGE: Duration = Duration::from_millis(150);
+/// An observation can be reused for this long after its last response, and for as long again as it has taken, up to the limit.
+/// The responses of a new one could be that old anyway.
+const MIN_REUSE_AGE: Duration = Duration::from_millis(150);
+const MAX_REUSE_AGE: Duration = Duration::from_secs(1);
 
 /// How long the observation before a stop stays valid. After that, the gates are checked again.
 const MAX_READINESS_AGE: Duration = Duration::from_secs(30);
@@ -35,13 +39,16 @@ struct ObservationTime<'a> {
     started: Stopwatch<'a>,
     ended: Stopwatch<'a>,
     includes_health: bool,
+    /// It has the links and the progress of every voter.
+    includes_votes: bool,
 }
 
 impl ObservationTime<'_> {
     /// Returns whether the observation can be reused. If it took longer than its timeout, the controller was suspended
     /// during it.
     fn is_fresh(&self) -> bool {
-        self.ended.age() < MAX_REUSE_AGE && self.started.age() < OBSERVATION_TIMEOUT + MAX_REUSE_AGE
+        let took = self.started.age().saturating_sub(self.ended.age());
+        self.ended.age() < (MIN_REUSE_AGE + took).min(MAX_REUSE_AGE) && took < OBSERVATION_TIMEOUT
     }
 }
 
@@ -70,6 +77,9 @@ pub struct Observer<'a> {
     files: BTreeMap<MemberName, Sha256>,
     process_checked_at: BTreeMap<MemberName, Stopwatch<'a>>,
     pending_host: PendingHost,
+    watched: Watched,
+    /// When an observation last lacked a member that the one before it had.
+    lost_member_at: Option<Stopwatch<'a>>,
     last: GateObservation,
     /// `None` if an effect has happened since the last observation.
     observed_at: Option<ObservationTime<'a>>,
@@ -87,6 +97,8 @@ impl<'a> Observer<'a> {
             files: BTreeMap::new(),
             process_checked_at: BTreeMap::new(),
             pending_host: PendingHost::default(),
+            watched: Watched::default(),
+            lost_member_at: None,
             last: GateObservation::default(),
             observed_at: None,
             ready_at: None,
@@ -106,13 +118,31 @@ impl<'a> Observer<'a> {
 
     /// Like [`Self::fresh`] with a health check, and with what `gates` need to count votes.
     pub async fn fresh_for(&mut self, gates: &[Gate]) -> GateObservation {
-        let mut observation = self.fresh(true).await;
-        self.count_votes(gates, &mut observation).await;
+        let Some(observed_at) = self.observed_at.as_ref().filter(|at| at.is_fresh() && at.includes_health) else {
+            return self.observation(gates, true).await;
+        };
+        let mut observation = self.last.clone();
+        if observed_at.includes_votes && judge(gates, &observation, Duration::MAX).passes() {
+            return observation;
+        }
+        observation.progress = None;
+        observation.broken_links.clear();
+        if self.count_votes(gates, &mut observation).await.is_some()
+            && let Some(observed_at) = &mut self.observed_at
+        {
+            observed_at.ended = self.world.clock.stopwatch();
+        }
         observation
     }
 
+    /// Ends the watch of the members that the run has started.
+    pub fn end_watch(&mut self) {
+        self.watched = Watched::default();
+    }
+
     pub fn is_readiness_outdated(&self) -> bool {
-        self.ready_at.is_some_and(|at| at.age() > MAX_READINESS_AGE)
+        let is_before_a_loss = |at: Stopwatch<'_>| self.lost_member_at.is_some_and(|lost| lost.age() < at.age());
+        self.ready_at.is_some_and(|at| at.age() > MAX_READINESS_AGE || is_before_a_loss(at))
     }
 
     /// Call this right before a member is disrupted, because its preparation may have been slow. Returns a refusal if the gates
@@ -126,11 +156,22 @@ impl<'a> Observer<'a> {
         (!judgement.passes()).then(|| EffectResult::refusal(reason, Vec::new()))
     }
 
-    /// Counting votes takes further requests, so it is done only once the gates would otherwise pass.
-    async fn count_votes(&self, gates: &[Gate], observation: &mut GateObservation) {
-        if !gates.is_empty() && judge(gates, observation, Duration::MAX).passes() {
-            Box::pin(votes::gather(self.world, gates, observation)).await;
+    /// Counting votes takes further requests, so it is done only once the gates would otherwise pass. Returns `None` if it was not.
+    async fn count_votes(&mut self, gates: &[Gate], observation: &mut GateObservation) -> Option<Extent> {
+        if gates.is_empty() || !judge(gates, observation, Duration::MAX).passes() {
+            return None;
         }
+        let needs_all = |gate: &Gate| match gate {
+            Gate::Settled { .. } => true,
+            // A long soak would try the links again at every poll.
+            Gate::CaughtUp { .. } => !gates.iter().any(Gate::is_fixed_wait),
+            Gate::ClusterVersion { .. } => !self.watched.is_empty(),
+            _ => false,
+        };
+        let extent = if gates.iter().any(needs_all) { Extent::AllVoters } else { Extent::Needed };
+        let metrics = Box::pin(votes::gather(self.world, (gates, extent), observation)).await;
+        self.watched.update(self.world, gates, &metrics, observation).await;
+        Some(extent)
     }
 
     /// Returns a handle that shows which host an observation in progress is waiting for.
@@ -154,6 +195,7 @@ impl<'a> Observer<'a> {
         self.running.remove(member);
         self.process_checked_at.remove(member);
         self.versions.remove(member);
+        self.watched.forget(member);
         self.observed_at = None;
     }
 
@@ -170,6 +212,7 @@ impl<'a> Observer<'a> {
     /// Records the process of a member that was just started. If it runs the verified binary, its digest need not be
     /// queried again.
     pub fn record_started(&mut self, member: &MemberName, started: &Started) {
+        self.watched.record_start(member, started.pid);
         let Some(digest) = self.files.get(member).copied() else { return };
         let Ok(handle) = self.world.member(member) else { return };
         if !started.exe_replaced && started.exe == handle.site.binary {
@@ -198,12 +241,16 @@ impl<'a> Observer<'a> {
             self.update_cache(&name, &mut observed, ask_health);
             observation.members.insert(name, observed);
         }
+        if self.last.responding().any(|(name, _)| observation.facts(name).is_none()) {
+            self.lost_member_at = Some(started);
+        }
         self.check_processes(gates, &mut observation).await;
         observation.running = self.running.clone();
+        observation.restarted.clone_from(&self.watched.restarted);
+        let includes_votes = self.count_votes(gates, &mut observation).await == Some(Extent::AllVoters);
         self.last = observation.clone();
         let ended = self.world.clock.stopwatch();
-        self.observed_at = Some(ObservationTime { started, ended, includes_health: ask_health });
-        self.count_votes(gates, &mut observation).await;
+        self.observed_at = Some(ObservationTime { started, ended, includes_health: ask_health, includes_votes });
         observation
     }
 

@@ -1,10 +1,15 @@
 //! The part of the gates that counts votes. What a member reports about itself does not show that it votes, so these gates
 //! also need the leader's record and the links between the members.
 
+use std::collections::BTreeMap;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
+use crate::erased::CollectMap as _;
+use crate::etcd::Metrics;
 use crate::execute::gates::{GateObservation, Judgement, QUORUM_LAG, applied, is_healthy};
 use crate::execute::interfaces::environment::Environment;
+use crate::execute::interfaces::environment::Links;
 use crate::facts::inventory::EtcdFacts;
 use crate::facts::raft::current_leader;
 use crate::health::{raft_voters, replication};
@@ -12,8 +17,21 @@ use crate::observe::progress::{self, Awaited};
 use crate::plan::model::Gate;
 use crate::units::{MemberId, MemberName};
 
-/// Adds what `gates` need besides the members' own responses.
-pub(super) async fn gather(world: &Environment<'_>, gates: &[Gate], observation: &mut GateObservation) {
+/// Whose links and progress to look up.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Extent {
+    /// Only of the members that the gates rely on.
+    Needed,
+    /// Of every voter, so that the gates before the next stop can be judged on the same observation.
+    AllVoters,
+}
+
+/// Adds what `gates` need besides the members' own responses, and returns the metrics that were read for that.
+pub(super) async fn gather(
+    world: &Environment<'_>,
+    (gates, extent): (&[Gate], Extent),
+    observation: &mut GateObservation,
+) -> BTreeMap<MemberName, Arc<Metrics>> {
     let mut relied_on: Vec<(&MemberName, &EtcdFacts)> = Vec::new();
     let mut awaited = Awaited::default();
     for (name, facts) in observation.responding() {
@@ -23,15 +41,15 @@ pub(super) async fn gather(world: &Environment<'_>, gates: &[Gate], observation:
             _ => false,
         };
         let awaits = |gate: &Gate| matches!(gate, Gate::CaughtUp { member, .. } if member == name);
-        if gates.iter().any(relies) {
+        if gates.iter().any(relies) || (extent == Extent::AllVoters && !facts.is_learner) {
             relied_on.push((name, facts));
         }
         if gates.iter().any(|gate| relies(gate) || awaits(gate)) {
             awaited.responding.insert(facts.member_id);
         }
     }
-    if awaited.responding.is_empty() {
-        return;
+    if awaited.responding.is_empty() && relied_on.is_empty() {
+        return BTreeMap::new();
     }
     let leader = current_leader(observation.responding().map(|(_, facts)| facts));
     let leader = observation.responding().find(|(_, facts)| Some(facts.member_id) == leader);
@@ -40,9 +58,12 @@ pub(super) async fn gather(world: &Environment<'_>, gates: &[Gate], observation:
         let client = world.member(name).ok()?.client;
         progress::ask(|| client.replicated_indexes(), facts, &awaited).await
     };
-    let (progress, broken_links) = tokio::join!(ask_leader, world.observer.broken_links(&relied_on));
+    let (progress, Links { broken, metrics }) = tokio::join!(ask_leader, world.observer.links(&relied_on));
     observation.progress = progress;
-    observation.broken_links = broken_links;
+    observation.broken_links = broken;
+    observation.watch_streams =
+        metrics.iter().filter_map(|(name, metrics)| Some((name.clone(), metrics.watch_streams?))).collect_map();
+    metrics
 }
 
 /// Blames the member unless it replicates, and returns whether it does.
@@ -59,15 +80,23 @@ pub(super) fn replicates(
     shortfall.is_none()
 }
 
-/// Checks that raft counts the listed voters, and that the members that the gate relies on reach each other.
-pub(super) fn check_voters_and_links(observation: &GateObservation, judgement: &mut Judgement) {
+/// Checks that raft counts the listed voters.
+pub(super) fn check_voters(observation: &GateObservation, judgement: &mut Judgement) {
     if let Some(progress) = observation.progress.as_ref().filter(|progress| progress.members.are_stale())
         && let Some(leader) = observation.name_of(progress.leader)
     {
         let name_of = |id| observation.name_of(id).map_or_else(|| format!("member {id}"), MemberName::to_string);
         judgement.blame(leader, format!("raft on {leader} {}", raft_voters::describe(&progress.members, name_of)));
     }
-    for [one, other] in &observation.broken_links {
+}
+
+/// Checks that the members of each pair that the gate relies on reach each other.
+pub(super) fn check_links(
+    observation: &GateObservation,
+    relies_on: impl Fn(&[MemberName; 2]) -> bool,
+    judgement: &mut Judgement,
+) {
+    for [one, other] in observation.broken_links.iter().filter(|pair| relies_on(pair)) {
         judgement.culprits.insert(other.clone());
         judgement.blame(one, format!("{one} and {other} cannot reach each other"));
     }
@@ -101,7 +130,8 @@ pub(super) fn quorum_without(
             _ => {}
         }
     }
-    check_voters_and_links(observation, judgement);
+    check_voters(observation, judgement);
+    check_links(observation, |pair| !pair.contains(stopped), judgement);
     let quorum = voters.len() / 2 + 1;
     if voters.is_empty() || ready < quorum {
         judgement.blame(

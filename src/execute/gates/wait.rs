@@ -9,9 +9,13 @@ use crate::journal::{Entry, GateStage};
 use crate::plan::model::{Action, Gate, Step, StepId};
 use crate::units::{MemberName, RaftTerm};
 
-/// The initial interval between polls. It grows up to [`MAX_POLL_INTERVAL`].
+/// The initial interval between polls. It grows to [`EARLY_POLL_INTERVAL`], and in a long wait to [`MAX_POLL_INTERVAL`].
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(15);
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(500);
+const EARLY_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Starts, elections and the cluster version take less than this.
+const LONG_WAIT: Duration = Duration::from_secs(6);
 
 /// The interval between progress reports.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
@@ -55,6 +59,8 @@ pub struct Wait {
     timeout: Duration,
     last_reported: Option<Duration>,
     pause: Duration,
+    /// What is left of the timed waits, if all other gates pass.
+    time_left: Option<Duration>,
     hopeless_polls: u32,
     health_checked_at: Option<Duration>,
     health_interval: Duration,
@@ -102,6 +108,7 @@ impl Wait {
             timeout: longest,
             last_reported: None,
             pause: MIN_POLL_INTERVAL,
+            time_left: None,
             hopeless_polls: 0,
             health_checked_at: None,
             health_interval: MIN_HEALTH_INTERVAL,
@@ -180,12 +187,15 @@ impl Wait {
             }
         }
         if only_time_is_missing {
-            self.health_confirmed |= includes_health;
+            // The last poll of a timed wait checks the health again.
+            self.health_confirmed =
+                (self.health_confirmed || includes_health) && judgement.time_left > MAX_POLL_INTERVAL;
             self.steady_since.get_or_insert(now);
         } else {
             self.health_confirmed = false;
             self.steady_since = None;
         }
+        self.time_left = only_time_is_missing.then_some(judgement.time_left);
         let overdue = self.is_overdue(&judgement, now);
         if self.hopeless_polls >= MAX_HOPELESS_POLLS || (overdue && !only_time_is_missing) {
             return Verdict::Failed(judgement);
@@ -245,8 +255,12 @@ impl Wait {
 
     /// Returns the delay before the next poll.
     pub fn pause(&mut self) -> Duration {
+        if let Some(time_left) = self.time_left {
+            return time_left.clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL);
+        }
         let pause = self.pause;
-        self.pause = (self.pause * 3 / 2).min(MAX_POLL_INTERVAL);
+        let longest = if self.elapsed(self.last_reading) < LONG_WAIT { EARLY_POLL_INTERVAL } else { MAX_POLL_INTERVAL };
+        self.pause = (self.pause * 3 / 2).min(longest);
         pause
     }
 }

@@ -2,16 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use futures_util::future::LocalBoxFuture;
 use parking_lot::Mutex;
 
+use crate::backup::MemberHashes;
 use crate::backup::{Assembled, BackupFile, ExamineBy, Examined, Progress};
 use crate::clock::Clock;
 use crate::erased::CollectMap as _;
 use crate::etcd::{Client, Comparison, ConditionalPut, EtcdAdmin, KeyDigest, PageMismatch, SnapshotRevisions};
+use crate::etcd::{KeysHash, Metrics, Record, ReplicaProgress};
 use crate::execute::interfaces::availability::{Answers, Away, Quiet, Stalled};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
@@ -28,6 +31,7 @@ use crate::runtime::data_move::DataMover;
 use crate::runtime::{MemberHost, MemberRuntime, Room, Site, StopOutcome};
 use crate::spec::model::Cluster;
 use crate::state::StateError;
+use crate::units::Bytes;
 use crate::units::{MemberId, MemberName, Revision, Sha256, Version};
 
 /// What the effects act on.
@@ -149,8 +153,8 @@ pub(crate) trait Observer: Send + Sync {
     ) -> Result<Comparison<KeyDigest, PageMismatch>, ExecuteError>;
     /// Requests a peer URL from the host of `from`, with that member's peer certificate. Fails with the reason.
     async fn connect_as_peer(&self, from: &MemberName, url: &str) -> Result<(), String>;
-    /// Returns the pairs among `members` that cannot reach each other.
-    async fn broken_links(&self, members: &[(&MemberName, &EtcdFacts)]) -> Vec<[MemberName; 2]>;
+    /// Tries the links among `members`.
+    async fn links(&self, members: &[(&MemberName, &EtcdFacts)]) -> Links;
     /// Fails with the reason if the run has lost a host lock.
     async fn check_locks(&self) -> Result<(), String>;
     /// Returns whether another run may hold the locks by now, without asking any host.
@@ -162,6 +166,15 @@ pub(crate) trait Observer: Send + Sync {
     fn is_link_silent(&self) -> bool;
     /// Makes one attempt to reach all hosts, and takes the locks again that were lost with their connection.
     async fn restore_link(&self) -> LinkState;
+}
+
+/// What some members show about their links to each other.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Links {
+    /// The pairs that cannot reach each other.
+    pub broken: Vec<[MemberName; 2]>,
+    /// The metrics that were read for that.
+    pub metrics: BTreeMap<MemberName, Arc<Metrics>>,
 }
 
 /// The controller's link to the hosts, and its locks there. Anything but `Up` has a reason.
@@ -196,8 +209,13 @@ pub(crate) trait HostWork: Send + Sync {
     async fn run_hook(&self, turn: &Turn<'_>, call: &HookCall) -> Performed;
     async fn reboot(&self, turn: &Turn<'_>, reboot: &Reboot) -> Performed;
     async fn await_neighbors(&self, turn: &Turn<'_>, neighbors: &[Neighbor]) -> Performed;
-    /// Resets the connections of the member's clients. Returns false if its host cannot.
-    async fn drop_clients(&self, member: &MemberName, pid: u32) -> bool;
+    /// Hashes the keys of each member at `revision`, from snapshots of about this size. One that has compacted it has no hash.
+    async fn hash_snapshots(
+        &self,
+        members: &[&MemberName],
+        (revision, size): (Revision, Bytes),
+        progress: ReplicaProgress<'_>,
+    ) -> Result<Vec<Option<KeysHash>>, ExecuteError>;
     /// Returns the ID under which the member serves, by whichever API it has.
     async fn served_id(&self, member: &MemberName) -> Result<MemberId, ExecuteError>;
     /// Gives the opened backup today's holdings, as the plan says, and stores the result under the ID of `run`. Returns false
@@ -211,7 +229,7 @@ pub(crate) trait HostWork: Send + Sync {
     async fn replay_late_changes(&self, turn: &Turn<'_>);
     /// Also carries today's holdings over, if the plan says so. Returns the new revision.
     async fn bump_revision(&self, turn: &Turn<'_>, order: &RevisionBump<'_>) -> Result<Revision, ExecuteError>;
-    /// Returns those of `among` that a snapshot of the member lists as learners.
+    /// Returns those of `among` that the database of the member lists as learners.
     async fn stored_learners(&self, turn: &Turn<'_>, among: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError>;
     /// Deletes what was installed for a member of a copy.
     async fn uninstall(&self, turn: &Turn<'_>) -> Result<(), ExecuteError>;
@@ -268,6 +286,8 @@ pub(crate) struct StoredBackup {
     pub _plain: Option<crate::backup::PlainCopy>,
     /// For the journal.
     pub detail: Detail,
+    /// What its verification has found in the snapshots of the members, if it has compared any.
+    pub hashes: MemberHashes,
     /// Why older backups could not be removed.
     pub prune_problem: Option<crate::units::Problem>,
     /// What it lacks of the members' files.
@@ -281,6 +301,8 @@ pub(crate) struct OpenBackup<'a> {
     /// The digest at the end of the snapshot.
     pub trailer: Option<Sha256>,
     pub examined: &'a Examined,
+    /// False if another controller has given the members an edited copy.
+    pub is_as_staged: bool,
 }
 
 /// The backups on the controller.
@@ -305,6 +327,9 @@ pub(crate) trait Backups: Send + Sync {
     fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError>;
     /// Returns `None` if the opened backup has no snapshot.
     async fn revisions(&self, id: &str) -> Result<Option<SnapshotRevisions>, ExecuteError>;
+    /// Returns the keys that were written last in the opened backup.
+    async fn newest_keys(&self, id: &str, limit: usize) -> Result<Vec<Record>, ExecuteError>;
+
     /// Fails if the opened backup was not verified yet, and is damaged.
     async fn verify_opened(&self, id: &str) -> Result<(), ExecuteError>;
     /// Runs a test restore of the opened backup.

@@ -12,6 +12,7 @@ use crate::backup::{
     Request, Source, Tools, TrialListens, V2Part, V3Compare, V3Part, assemble, examine, packed_set, removed_members,
     verify_file,
 };
+use crate::etcd::Record;
 use crate::etcd::{SnapshotDb, SnapshotRevisions};
 use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, VerifiedBackup};
 use crate::execute::interfaces::error::ExecuteError;
@@ -23,6 +24,7 @@ use crate::plan::base::layout;
 use crate::plan::model::{BackupAction, FileSource, InstallAction, Kind, Plan, RestoreAction};
 use crate::runtime::installation::MemberInstallation;
 use crate::spec::model::Verify;
+use crate::state::MaintenanceRecord;
 use crate::state::second_backup_id;
 use crate::units::{ClusterId, Hinted, MemberId, MemberName, Problem, Timestamp, Version};
 
@@ -68,6 +70,7 @@ impl Backups for World {
             Some(early) => early,
             None => take_and_verify(self, plan, run, action, Timing::InItsStep, progress).await?,
         };
+        let hashes = pending.hashes().clone();
         let repository = Repository::of(&self.cluster.backup);
         let (taken, plain) = repository.keep(pending, self.signing_key.as_ref(), progress).await?;
         self.state.keep_backup_manifest(&taken.manifest.id, &taken.manifest.text())?;
@@ -99,6 +102,7 @@ impl Backups for World {
             _plain: plain,
             detail,
             gaps,
+            hashes,
             prune_problem: pruned.err().map(|problem| problem.problem()),
         })
     }
@@ -108,15 +112,22 @@ impl Backups for World {
     }
 
     fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError> {
-        let (opened, examined) = restore_of(self, id)?.current();
+        let restore = restore_of(self, id)?;
+        let (opened, examined) = restore.current();
         let trailer = opened.kept.manifest.v3.as_ref().map(|v3| v3.sha256);
-        Ok(OpenBackup { snapshot: opened.snapshot.as_ref(), trailer, examined })
+        Ok(OpenBackup { snapshot: opened.snapshot.as_ref(), trailer, examined, is_as_staged: restore.is_as_staged })
     }
 
     async fn revisions(&self, id: &str) -> Result<Option<SnapshotRevisions>, ExecuteError> {
         let Some(snapshot) = self.opened(id)?.snapshot else { return Ok(None) };
         let revisions = SnapshotDb::read(&snapshot.path, SnapshotDb::revisions).await;
         Ok(Some(revisions.map_err(|error| BackupError::not_a_snapshot(&snapshot.path, &error))?))
+    }
+
+    async fn newest_keys(&self, id: &str, limit: usize) -> Result<Vec<Record>, ExecuteError> {
+        let Some(snapshot) = self.opened(id)?.snapshot else { return Ok(Vec::new()) };
+        let keys = SnapshotDb::read(&snapshot.path, move |db| db.newest_keys(limit)).await;
+        Ok(keys.map_err(|error| BackupError::not_a_snapshot(&snapshot.path, &error))?)
     }
 
     async fn verify_opened(&self, id: &str) -> Result<(), ExecuteError> {
@@ -159,7 +170,39 @@ enum Timing {
     InItsStep,
 }
 
+/// Takes the backup again from another member, if the others show that the planned one has the wrong data.
 async fn take_and_verify(
+    world: &World,
+    plan: &Plan,
+    run: &str,
+    action: &BackupAction,
+    timing: Timing,
+    progress: &(dyn Fn(Progress) + Send + Sync),
+) -> Result<VerifiedBackup, ExecuteError> {
+    let mut taken = Box::pin(take_from_source(world, plan, run, action, timing, progress)).await;
+    let majority = match &taken {
+        Err(ExecuteError::Backup(BackupError::Outvoted { majority, .. })) => Some(majority.clone()),
+        _ => None,
+    };
+    let hashes = taken.iter().flat_map(|taken| taken.pending.hashes().values());
+    if majority.is_some() || hashes.clone().zip(hashes.skip(1)).any(|(one, other)| one != other) {
+        // By that record, the members may still agree.
+        let _ = world.state.delete_record(&world.cluster.name, MaintenanceRecord::Comparison);
+    }
+    // A v2 backup is read from the planned member's host.
+    if let (Some(member), None) = (majority, &action.v2) {
+        let other = BackupAction { member, ..action.clone() };
+        taken = Box::pin(take_from_source(world, plan, run, &other, timing, progress)).await;
+        if let Ok(taken) = &mut taken {
+            let observed =
+                format!("{} has other data than the rest, so the backup is from {}", action.member, other.member);
+            taken.gaps.push(Problem::observed(observed));
+        }
+    }
+    taken
+}
+
+async fn take_from_source(
     world: &World,
     plan: &Plan,
     run: &str,
@@ -189,7 +232,11 @@ async fn take_and_verify(
         },
         v3: action.v3.as_ref().map(|v3| V3Part {
             not_older_than: Some(v3.not_older_than),
-            compare: if v3.compare_by_hash_kv { V3Compare::HashKv } else { V3Compare::Digest },
+            compare: match (plan.summary.compares_snapshots, v3.compare_by_hash_kv) {
+                (true, _) => V3Compare::Snapshots,
+                (false, true) => V3Compare::HashKv,
+                (false, false) => V3Compare::Digest,
+            },
         }),
         v2: action.v2.as_ref().map(|v2| V2Part { data_dir: &v2.data_dir, wal_dir: v2.wal_dir.as_deref() }),
         tools: Tools {
@@ -202,12 +249,16 @@ async fn take_and_verify(
         now: Timestamp::now(),
         progress,
     };
-    let (follower, recorded) = tokio::join!(
-        follower(world, plan, action, request.source.cluster_id),
+    let (witnesses, recorded) = tokio::join!(
+        witnesses(world, plan, action, request.source.cluster_id),
         super::setup::record_for_backup(world, plan)
     );
+    let is_unasked = |name: &MemberName| *name != action.member && witnesses.iter().all(|witness| witness.name != name);
+    let reserve = world.members.iter().filter(|(name, _)| is_unasked(name) && plan.keeps(name));
+    let reserve = reserve.map(|(name, member)| LiveMember { name, client: &member.client }).collect();
     let occasion = Occasion {
-        follower,
+        witnesses,
+        reserve,
         purpose: match plan.kind {
             Kind::Backup => Purpose::Requested { interval: action.interval },
             Kind::Restore | Kind::RestoreKeys => Purpose::Restore,
@@ -241,31 +292,37 @@ fn restore_of<'w>(world: &'w World, wanted: &str) -> Result<&'w RestoreWorld, Ex
     }
 }
 
-/// Returns the first voting follower of the cluster that responds, other than the backup's source.
-async fn follower<'w>(
+/// Returns the voters that a backup is compared with: all others if the plan compares the members next, and otherwise the first
+/// follower that responds.
+async fn witnesses<'w>(
     world: &'w World,
     plan: &Plan,
     action: &BackupAction,
     cluster: ClusterId,
-) -> Option<LiveMember<'w>> {
-    if action.v3.is_none() || action.verify == Verify::Hash {
-        return None;
+) -> Vec<LiveMember<'w>> {
+    // A second snapshot would delay a restore, only to show whether the data that it replaces was consistent.
+    let is_spared = plan.summary.compares_snapshots && plan.kind.restores();
+    if action.v3.is_none() || action.verify == Verify::Hash || is_spared {
+        return Vec::new();
     }
+    let wants_all = plan.summary.compares_snapshots && plan.compares_after_backup();
     // A member may be replaced because its data is wrong.
-    let others = world.members.iter().filter(|(name, _)| **name != action.member && !plan.removes(name));
+    let others = world.members.iter().filter(|(name, _)| **name != action.member && plan.keeps(name));
     let mut responses: FuturesUnordered<_> = others
         .map(|(name, member)| async move {
             let status = member.client.status().await.ok()?;
             let follows = status.leader.is_some_and(|leader| leader != status.member_id);
-            (follows && status.cluster_id == cluster && !status.is_learner)
+            ((follows || wants_all) && status.cluster_id == cluster && !status.is_learner)
                 .then_some(LiveMember { name, client: &member.client })
         })
         .collect();
-    loop {
-        if let Some(follower) = tokio::time::timeout(FOLLOWER_DEADLINE, responses.next()).await.ok()?? {
-            return Some(follower);
-        }
+    let mut found = Vec::new();
+    while (wants_all || found.is_empty())
+        && let Ok(Some(response)) = tokio::time::timeout(FOLLOWER_DEADLINE, responses.next()).await
+    {
+        found.extend(response);
     }
+    found
 }
 
 fn cluster_id(plan: &Plan) -> Result<ClusterId, ExecuteError> {

@@ -3,8 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::erased::CollectMap as _;
 use crate::erased::join_all;
 use crate::etcd::{Client, Dialer, Endpoint, TlsAccess};
+use crate::execute::interfaces::environment::Links;
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::live::world::{MemberWorld, World};
 use crate::facts::inventory::{Dial, EtcdFacts};
@@ -34,12 +36,9 @@ impl End<'_> {
     }
 }
 
-/// Returns the pairs that cannot exchange messages. For that, it is enough that one of the two can connect to the other, which
+/// Finds the pairs that cannot exchange messages. For that, it is enough that one of the two can connect to the other, which
 /// also keeps a link working while a run changes the address of one end.
-pub(super) async fn broken(world: &World, members: &[(&MemberName, &EtcdFacts)]) -> Vec<[MemberName; 2]> {
-    if members.len() < 2 {
-        return Vec::new();
-    }
+pub(super) async fn observe(world: &World, members: &[(&MemberName, &EtcdFacts)]) -> Links {
     let urls_of = |&(name, etcd): &(&MemberName, &EtcdFacts)| {
         let entries = etcd.members.iter().filter(|entry| entry.id == etcd.member_id);
         let urls = entries.flat_map(|entry| &entry.peer_urls);
@@ -56,7 +55,8 @@ pub(super) async fn broken(world: &World, members: &[(&MemberName, &EtcdFacts)])
             }
         }
     }
-    broken
+    let metrics = ends.into_iter().filter_map(|end| Some((end.name.clone(), end.etcd.metrics?))).collect_map();
+    Links { broken, metrics }
 }
 
 async fn observe_end<'a>(world: &World, name: &'a MemberName, etcd: &EtcdFacts, peers: &[Peer]) -> Option<End<'a>> {

@@ -21,14 +21,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use url::Url;
 
-use crate::backup::BackupError;
 use crate::clock::{Clock, SystemClock, millis};
 use crate::erased::CollectMap as _;
 use crate::etcd::{Comparison, KeyDigest, PageMismatch, SnapshotDb, compare_members};
+use crate::etcd::{KeysHash, ReplicaProgress, SnapshotSpace, hash_replicas};
 use crate::execute::driver::{RunRecords, StopSignal, drive};
 use crate::execute::effects::member::copy_timeout;
+use crate::execute::interfaces::environment::Links;
 use crate::execute::interfaces::environment::{
     Environment, Events, HostWork, JournalWriter, LinkState, MemberHandle, MovingMember, Observer, RevisionBump, Turn,
     TurnMoment,
@@ -39,20 +39,18 @@ use crate::execute::live::probe::Watcher;
 use crate::execute::live::world::{MemberWorld, World};
 use crate::facts::inventory::{EtcdFacts, HostFacts, Observed};
 use crate::facts::kubeadm::KubeadmChange;
-use crate::facts::url_list::{self, LISTEN_CLIENT, LISTEN_HTTP};
+
 use crate::journal::{Ending, Entry, Line};
 use crate::knowledge::Feature;
 use crate::observe::{FileCache, ObserveOptions, Purpose, QuickOptions, observe_member, quick};
 use crate::plan::model::{HookCall, Kind, Neighbor, Plan, Reboot, Step};
-use crate::runtime::clients::drop_clients;
 use crate::runtime::data_move::MoveSite;
+use crate::runtime::database_file;
 use crate::runtime::installation::MemberInstallation;
 use crate::runtime::{Site, member_runtime};
-use crate::spec::model::Toggle;
 use crate::state::{JournalFile, Run, StateError, new_id};
+use crate::units::Bytes;
 use crate::units::{Hinted, MemberId, MemberName, Revision, Timestamp};
-
-const DEFAULT_CLIENT_PORT: u16 = 2379;
 
 /// The user and host that execute the run, for the journal.
 #[derive(Debug, Clone)]
@@ -184,8 +182,8 @@ impl Observer for World {
         links::connect_as_peer(self, from, url).await.map_err(|error| error.problem().observed)
     }
 
-    async fn broken_links(&self, members: &[(&MemberName, &EtcdFacts)]) -> Vec<[MemberName; 2]> {
-        links::broken(self, members).await
+    async fn links(&self, members: &[(&MemberName, &EtcdFacts)]) -> Links {
+        links::observe(self, members).await
     }
 
     async fn check_locks(&self) -> Result<(), String> {
@@ -223,18 +221,18 @@ impl HostWork for World {
         reboot::await_neighbors(self, turn, neighbors).await
     }
 
-    async fn drop_clients(&self, name: &MemberName, pid: u32) -> bool {
-        let Ok(member) = self.member(name) else { return false };
-        let Some(facts) = &member.facts else { return false };
-        let urls = [LISTEN_CLIENT, LISTEN_HTTP].into_iter().flat_map(|option| url_list::urls(facts, option));
-        let mut ports: Vec<u16> = urls.filter_map(|url| Url::parse(&url).ok()?.port_or_known_default()).collect();
-        ports.sort_unstable();
-        ports.dedup();
-        if ports.is_empty() {
-            ports.push(DEFAULT_CLIENT_PORT);
+    async fn hash_snapshots(
+        &self,
+        members: &[&MemberName],
+        (revision, size): (Revision, Bytes),
+        progress: ReplicaProgress<'_>,
+    ) -> Result<Vec<Option<KeysHash>>, ExecuteError> {
+        let mut clients = Vec::new();
+        for name in members {
+            clients.push(&self.member(name)?.client);
         }
-        let dropped = drop_clients(&member.host, pid, &ports).await;
-        dropped.inspect_err(|error| tracing::debug!(%error, "the member will wait for its clients")).is_ok()
+        let space = SnapshotSpace { dir: &self.scratch_dir, size, reserved: Bytes(0) };
+        Ok(hash_replicas(&clients, revision, space, progress).await.into_iter().collect::<Result<_, _>>()?)
     }
 
     async fn served_id(&self, member: &MemberName) -> Result<MemberId, ExecuteError> {
@@ -267,23 +265,19 @@ impl HostWork for World {
     }
 
     async fn stored_learners(&self, turn: &Turn<'_>, among: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError> {
-        // Only a snapshot shows the member list that a database has.
-        let Turn { member: name, step, events, .. } = *turn;
-        let what = format!("a snapshot of {name}");
-        let progress = |done, total| events(Event::transfer(step, Some(name), what.clone(), done, Some(total), None));
-        let snapshot = self.member(name)?.client.temporary_snapshot(&self.scratch_dir, &progress).await?;
-        let among = among.to_vec();
-        let read = move |db: &SnapshotDb| {
+        // No request shows the member list that a database has.
+        let member = self.member(turn.member)?;
+        let fetch = async |pages| database_file::read_pages(&member.host, &member.site, pages).await;
+        let read = |db: &SnapshotDb| {
             let mut learners = Vec::new();
-            for id in among {
+            for &id in among {
                 if db.is_learner(id)? {
                     learners.push(id);
                 }
             }
             Ok(learners)
         };
-        let learners = SnapshotDb::read_file(snapshot, read).await;
-        Ok(learners.map_err(|error| BackupError::not_a_snapshot(&what, &error))?)
+        Ok(member.client.read_sparse_snapshot(fetch, read).await?)
     }
 
     async fn uninstall(&self, turn: &Turn<'_>) -> Result<(), ExecuteError> {
@@ -322,7 +316,6 @@ impl World {
             nonce: new_id(),
             probe_deadline: Duration::from_secs(30),
             etcd_deadline: Duration::from_secs(1),
-            hashes: Toggle::Off,
         };
         let host = Ok(self.member(name)?.host.clone());
         match observe_member(Purpose::Check, &self.cluster, declared, &host, &[], &options).await.view.host {

@@ -68,6 +68,8 @@ pub struct RestoreWorld {
     pub opened: Opened,
     /// The verified contents of the backup.
     pub examined: Examined,
+    /// False if another controller has given the members an edited copy.
+    pub is_as_staged: bool,
     /// Where data directories that were assembled from v2 backups are kept until they are installed. Each run has a
     /// subdirectory.
     pub packed_dir: PathBuf,

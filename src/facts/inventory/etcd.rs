@@ -45,7 +45,7 @@ pub struct EtcdFacts {
     pub v2_others: Vec<String>,
     /// The number of v3 keys. `None` if this version has no v3 API.
     pub v3_keys: Option<u64>,
-    /// HashKV at the revision that was requested from all members, if the version supports it.
+    /// The hash of its data at the revision that was requested from all members, from `HashKV` or from a snapshot.
     pub hash_kv: Option<HashKv>,
     /// Open watch streams, from the member's metrics.
     pub watch_streams: Option<u64>,

@@ -113,7 +113,7 @@ catalogue! {
         ["Run ", quorate!("plan"), " to see the remaining steps."];
     DataEqual: "data-equal", plan Refusal, drift Critical Unhealthy, symptom DataDiffers,
         harmless "Writes wait during a comparison, but none is lost.",
-        "All members must hold the same data, compared by HashKV at one revision.",
+        "All members must hold the same data, compared by its hash at one revision.",
         "This finds an inconsistent member before the upgrade, which would otherwise get the blame.",
         ["Find out which member has the correct data, then replace the other: ", quorate!("apply", "-replace=NAME"),
          "."];
@@ -1343,9 +1343,14 @@ catalogue! {
         "Waits until every member lists exactly the declared member names.",
         "This confirms that the created or restored cluster is the declared one.",
         "Check which name is extra or missing, and that the spec describes this cluster.";
+    Settled: "settled", plan Gate,
+        "Waits until a started member has committed what it has applied, reaches its peers, and has the clients back that \
+         cannot use another. It must keep its process for the rest of the run.",
+        "A member that answers once may still crash, or be of no use to the API server on its node.",
+        "Check the member's log, and that of its API server. With soak in the `rollout` block, a fixed wait replaces this gate.";
     Soak: "soak", plan Gate,
         "Waits until all gates have passed continuously for the soak time.",
-        "Some members crash a few seconds after they start.",
+        "Some members crash at their first commits or requests.",
         "No action is needed. Set the duration with soak in the `rollout` block. If a member crashes during the soak, \
          check its log.";
     V2Settle: "v2-settle", plan Gate,

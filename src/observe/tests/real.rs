@@ -30,7 +30,9 @@ async fn observe(
         observe_member(crate::observe::Purpose::Plan, cluster, member, &host, &[], options).await
     });
     let observations = futures_util::future::join_all(each).await;
-    combine_observations(cluster, observations, options).await
+    let mut observation = combine_observations(cluster, observations, options).await;
+    observation.compare_hashes(options.knowledge).await;
+    observation
 }
 
 /// Three members in one directory, in the layout of the process runtime. They are killed on drop.
@@ -145,7 +147,6 @@ impl Lab {
             // Much longer than an observation takes, because other tests run concurrently.
             probe_deadline: Duration::from_secs(60),
             etcd_deadline: Duration::from_secs(5),
-            hashes: Toggle::On,
         }
     }
 
@@ -220,6 +221,7 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
         client: ClientAccess::default(),
         settings: BTreeMap::new(),
         rollout: Rollout {
+            awaits_evidence: false,
             allow_downtime: false,
             min_members: None,
             soak: Span::default(),
@@ -422,7 +424,6 @@ async fn unreachable_host_is_a_fact() {
         nonce: "n".to_owned(),
         probe_deadline: Duration::from_secs(5),
         etcd_deadline: Duration::from_secs(1),
-        hashes: Toggle::Off,
     };
     let hosts = BTreeMap::from([("m1".parse().unwrap(), Err("no route to host".to_owned()))]);
     let observation = observe(&cluster, &hosts, &options).await;

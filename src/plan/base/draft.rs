@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::erased::Order as _;
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
-use crate::health::cluster::MAX_CHEAP_HASH;
+use crate::health::cluster::is_cheap_to_hash;
 use crate::health::identity::checks::{fork, other_name};
 use crate::health::raft_voters;
 use crate::plan::base::findings::Findings;
@@ -16,7 +16,7 @@ use crate::plan::model::{
     Summary,
 };
 use crate::plan::rules::PlanRule;
-use crate::units::{Bytes, MemberName, Problem, Version};
+use crate::units::{MemberName, Problem, Version};
 
 /// The parts of a plan that depend on its kind.
 #[must_use]
@@ -71,7 +71,7 @@ impl Draft {
         checks.order_by_key(|check| check.outcome != CheckOutcome::Passed);
         let serving = || survey.serving_in_cluster().map(|(_, etcd)| etcd);
         let db_size = serving().filter_map(|etcd| etcd.db_size).max();
-        warnings.extend(db_size.and_then(|size| cost_of_comparisons(&rungs, size)));
+
         let corrected_at_start = corrected_at_start(&rungs, survey);
         warnings.extend(corrected_at_start.iter().map(correction_warning));
         let inaccessible = survey.members.iter().filter(|member| member.is_running_unseen());
@@ -93,6 +93,7 @@ impl Draft {
                 members: survey.members.len(),
                 leader: survey.leader().cloned(),
                 db_size,
+                compares_snapshots: !is_cheap_to_hash(input.inventory),
                 v2_keys: serving().next().and_then(|etcd| etcd.v2_keys),
                 v3_keys: serving().next().and_then(|etcd| etcd.v3_keys),
                 revision: serving().filter_map(|etcd| etcd.revision).max(),
@@ -119,20 +120,6 @@ impl Draft {
         plan.correct_voters_at_start(&corrected_at_start);
         plan
     }
-}
-
-/// A member's writes wait while it hashes its database.
-fn cost_of_comparisons(rungs: &[Rung], db_size: Bytes) -> Option<Note> {
-    let compares = rungs
-        .iter()
-        .flat_map(|rung| &rung.steps)
-        .any(|step| matches!(step.action, Action::Cluster(ClusterOp::CompareData { .. })));
-    let text = format!(
-        "applying this plan compares the members' data. Each comparison reads {db_size} on every member, and writes may \
-         wait for up to about {}. To skip it, set compare_hashes = false in the `rollout` block",
-        estimate::read(db_size)
-    );
-    (compares && db_size >= MAX_CHEAP_HASH).then(|| Note::warning(PlanRule::DataEqual, text))
 }
 
 fn corrected_at_start(rungs: &[Rung], survey: &Survey<'_>) -> Vec<MemberName> {

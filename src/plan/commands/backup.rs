@@ -65,17 +65,10 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
     let near = declared.minor() == live.minor() || input.knowledge.next_minor(live.minor()) == Some(declared.minor());
     let can_read_all = input.knowledge.backs_up_v2(declared) || !survey.members.iter().any(has_v2_keys);
     let tools = if near && can_read_all { declared.clone() } else { live.clone() };
-    let Some((mut action, source)) = action(input.cluster, &survey, input.knowledge, &tools).zip(source(&survey))
-    else {
+    let Some((action, source)) = action(input.cluster, &survey, input.knowledge, &tools).zip(source(&survey)) else {
         refuse_none_serving(&survey, &mut findings);
         return Err(findings.refusals);
     };
-    // Comparing key by key takes longer than a hash, but no client waits for it. This backup may run every hour.
-    let is_large =
-        source.etcd().and_then(|etcd| etcd.db_size).is_some_and(|size| size >= crate::health::cluster::MAX_CHEAP_HASH);
-    if is_large && let Some(v3) = action.v3.as_mut() {
-        v3.compare_by_hash_kv = false;
-    }
     require_quorum(input.cluster, &survey, &action.member, &mut findings);
     if action.v2.is_some() {
         restart::check_data_dir(&source, &mut findings);

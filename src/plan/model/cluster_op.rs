@@ -56,7 +56,7 @@ pub enum ClusterOp {
     /// Have every member store the member list again, and check the result in its snapshot.
     RewriteMemberList,
     Backup(BackupAction),
-    /// Compare the `HashKV` of all members at one revision.
+    /// Compare the data of all members at one revision.
     CompareData {
         moment: Moment,
     },

@@ -25,6 +25,9 @@ pub enum Gate {
     RunsVersion { member: MemberName, version: Version, sha256: Sha256, within: Span },
     /// The member's raft index is at most `entries` behind the leader's.
     CaughtUp { member: MemberName, entries: RaftIndex, within: Span },
+    /// The member has committed what it has applied, reaches the other voters, and has at least `watchers` watch streams. From
+    /// then on, every gate of the run fails if its process is replaced.
+    Settled { member: MemberName, watchers: u64, within: Span },
     /// All members stay healthy for this duration.
     Soak { span: Span },
     /// The wait that etcd's upgrade guides recommend for a large v2 store.
@@ -58,6 +61,11 @@ impl Gate {
         matches!(self, Self::Soak { .. } | Self::V2Settle { .. })
     }
 
+    /// Returns whether the gate only watches a member that already serves.
+    pub(crate) fn is_watch(&self) -> bool {
+        self.is_fixed_wait() || matches!(self, Self::Settled { .. })
+    }
+
     /// Returns the gate's timeout, or its duration if it is a fixed wait.
     pub fn within(&self) -> Span {
         match self {
@@ -68,6 +76,7 @@ impl Gate {
             | Self::QuorumWithout { within, .. }
             | Self::RunsVersion { within, .. }
             | Self::CaughtUp { within, .. }
+            | Self::Settled { within, .. }
             | Self::ClusterVersion { within, .. }
             | Self::StorageReadable { within, .. }
             | Self::Serving { within, .. }

@@ -413,6 +413,18 @@ impl Plan {
         starts && action.readds().is_none()
     }
 
+    /// Returns whether a member that is there before the run keeps its data.
+    pub(crate) fn keeps(&self, name: &MemberName) -> bool {
+        !self.removes(name) && !self.adds(name)
+    }
+
+    /// Returns whether the step after the backup compares the members, and so can use what the backup has read.
+    pub(crate) fn compares_after_backup(&self) -> bool {
+        let mut rest = self.steps().skip_while(|step| !matches!(step.action, Action::Cluster(ClusterOp::Backup(_))));
+        let before_first_stop = Action::Cluster(ClusterOp::CompareData { moment: Moment::BeforeFirstStop });
+        rest.nth(1).is_some_and(|step| step.action == before_first_stop)
+    }
+
     /// Returns the member re-add that this plan finishes, or the first that it starts.
     pub fn readding(&self) -> Option<&Replacement> {
         self.member_actions().find_map(MemberAction::readds)
@@ -435,6 +447,9 @@ pub struct Summary {
     pub inaccessible: Vec<MemberName>,
     pub leader: Option<MemberName>,
     pub db_size: Option<Bytes>,
+    /// `HashKV` would make clients wait, so the members' data is compared by their snapshots.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub compares_snapshots: bool,
     pub v2_keys: Option<u64>,
     pub v3_keys: Option<u64>,
     pub revision: Option<Revision>,

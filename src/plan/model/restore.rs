@@ -90,6 +90,8 @@ pub struct SnapshotFile {
 pub enum Proof {
     /// By a test restore: it was restored and started in a scratch directory, with the target release.
     Trial,
+    /// By the test restore that the target release made when the backup was taken. A manifest that can be believed records it.
+    Recorded,
     /// From its manifest, because the spec sets `verify = "hash"` or the release has not been fetched yet.
     Manifest,
 }

@@ -12,6 +12,7 @@ use crate::plan::model::{Action, Gate, MemberAction, Step, TurnOp, Undo};
 use crate::plan::preconditions::preparation::settings;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::upgrade::{StepInputs, cluster_gates, member_gates, with_readd_rollback};
+use crate::plan::steps::watch::{self, Place};
 use crate::units::{MemberName, Problem, Sha256, Version};
 
 /// Refuses a version change while a member is down, as every upgrade guide requires: the operator has to find out why.
@@ -68,7 +69,7 @@ fn start_together(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
         down.iter().flat_map(|(view, stopped)| member_gates(from, &view.name, stopped.version, stopped.sha256));
     let mut after: Vec<Gate> = per_member.collect();
     after.extend(cluster_gates(from));
-    after.extend(Gate::soak(rollout));
+    after.extend(watch::after_start_of_all(rollout));
     let why = format!(
         "{} down and the serving members lack quorum, so the stopped members start first and together, because none \
          can become healthy alone",
@@ -127,7 +128,7 @@ fn start_one_by_one(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
         // The cluster-wide gates can pass only after the last stopped member has started.
         if down.peek().is_none() {
             after.extend(cluster_gates(from));
-            after.extend(Gate::soak(&from.cluster.rollout));
+            after.extend(watch::after_turn(from.cluster, member, Place::First));
         }
         let why = if !facts.data_dir.has_member {
             format!("{name} was created but has never served, so it only has to be started")

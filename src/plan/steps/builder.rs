@@ -1,12 +1,14 @@
 //! Builds steps, and the gates that many of them have.
 
 use crate::facts::survey::Survey;
+use crate::health::cluster::is_cheap_member;
 use crate::plan::base::estimate;
 use crate::plan::model::{
     Action, ClusterOp, Gate, MemberAction, MembershipAction, MembershipChange, Moment, Replacement, Step, StepId, Undo,
 };
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
 use crate::spec::model::{Cluster, Rollout};
+use crate::units::Bytes;
 use crate::units::{MemberName, Sha256, Span, Version};
 
 impl Step {
@@ -38,8 +40,12 @@ impl Step {
     }
 
     pub(in crate::plan) fn compare_data(moment: Moment, survey: &Survey<'_>, why: &str) -> Self {
-        let size = survey.serving().filter_map(|(_, etcd)| etcd.db_size).max().unwrap_or_default();
-        Self::new(ClusterOp::CompareData { moment }, why).takes(estimate::read(size))
+        let sizes = || survey.serving().filter_map(|(_, etcd)| etcd.db_size);
+        let duration = match survey.serving().all(|(_, etcd)| is_cheap_member(etcd)) {
+            true => estimate::read(sizes().max().unwrap_or_default()),
+            false => estimate::transfer(Bytes(sizes().map(|size| size.0).sum())),
+        };
+        Self::new(ClusterOp::CompareData { moment }, why).takes(duration)
     }
 
     /// `gives_up` is the ID of the run whose replacement is abandoned instead of completed.
@@ -81,10 +87,6 @@ pub(in crate::plan) fn stage_op(
 }
 
 impl Gate {
-    pub(in crate::plan) fn soak(rollout: &Rollout) -> Option<Self> {
-        (!rollout.soak.is_zero()).then_some(Self::Soak { span: rollout.soak })
-    }
-
     pub(in crate::plan) fn runs(rollout: &Rollout, member: &MemberName, version: &Version, sha256: Sha256) -> Self {
         Self::RunsVersion { member: member.clone(), version: version.clone(), sha256, within: rollout.ready_timeout }
     }

@@ -13,6 +13,7 @@ use crate::plan::model::{Action, ClusterOp, DefragAction, Gate, Moment, Role, St
 use crate::plan::preconditions::checks::quota;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::upgrade::{self, StepInputs, cluster_gates};
+use crate::plan::steps::watch::{self, Place};
 use crate::plan::steps::{backup, bring_up, rolling};
 use crate::units::{Bytes, MemberName, Problem, Span, Version, fix, mention};
 
@@ -101,8 +102,7 @@ pub fn steps(from: &StepInputs<'_>, compact: bool) -> Vec<Step> {
     bring_up::start_stopped(from, &mut steps);
     let action = backup::action(from.cluster, from.survey, from.knowledge, &from.path.to);
     steps.extend(action.and_then(|action| backup::stage_tool(from.cluster, &action)));
-    upgrade::compare_if_enabled(Moment::BeforeFirstStop, from, &mut steps);
-    upgrade::backup(from, &mut steps);
+    upgrade::compare_and_back_up(from, &mut steps);
     if compact {
         compact_history(from, &mut steps);
     }
@@ -142,7 +142,7 @@ fn defragment(from: &StepInputs<'_>, member: &SurveyedMember<'_>, steps: &mut Ve
     before.push(caught_up.clone());
     let mut after = vec![caught_up];
     after.extend(cluster_gates(from));
-    after.extend(Gate::soak(rollout));
+    after.extend(watch::after_turn(from.cluster, member, Place::Later));
     let (role, why) = match rolling::role(member, from.survey.leader()) {
         Role::Leader => (Role::Leader, "the leader goes last, so leadership changes only once"),
         // A stopped member has been started by an earlier step.

@@ -14,5 +14,6 @@ pub(crate) mod rolling;
 pub(super) mod stages;
 pub(crate) mod summary;
 pub(crate) mod upgrade;
+pub(super) mod watch;
 
 pub(super) use builder::stage_op;

@@ -3,6 +3,7 @@
 use crate::facts::inventory::MemberFacts;
 use crate::facts::settings::SettingsChange;
 use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::cluster::is_cheap_member;
 use crate::knowledge::{Feature, Knowledge};
 use crate::plan::base::input::Input;
 use crate::plan::base::releases::Pins;
@@ -21,9 +22,10 @@ use crate::plan::preconditions::path::downgrade_path;
 use crate::plan::preconditions::preparation::{first_write, raft_snapshots, settings, v2_content};
 use crate::plan::steps::builder::stage_op;
 use crate::plan::steps::summary::clients;
+use crate::plan::steps::watch::{self, Place};
 use crate::plan::steps::{backup, bring_up, defrag, readd, rolling};
 use crate::spec::model::{Cluster, Toggle};
-use crate::units::{Bytes, MemberName, RaftIndex, Sha256, Span, Version};
+use crate::units::{MemberName, RaftIndex, Sha256, Span, Version};
 
 /// How close to the leader's raft index a restarted member must be before the next one is stopped. This is below the
 /// lag at which etcd sends a snapshot instead of entries, and above what a busy cluster advances between two polls.
@@ -66,8 +68,7 @@ pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
         first_write(from, &mut steps);
         rewrite_member_list(from, &mut steps);
         take_raft_snapshots(from, &to_change, &mut steps);
-        compare_if_enabled(Moment::BeforeFirstStop, from, &mut steps);
-        backup(from, &mut steps);
+        compare_and_back_up(from, &mut steps);
         if let Some(deletion) = v2_content::deletion(from.cluster, from.survey, from.path, from.knowledge) {
             let why = "the spec sets v2_content = \"delete\", and the preceding backup contains the keys";
             steps.push(Step::new(deletion, why).between(cluster_gates(from)).undo(Undo::RestoreBackup));
@@ -83,8 +84,9 @@ pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
             defrag::disarm(from, quotas, &mut steps);
         }
     }
-    finish(from, &mut steps);
+    // etcd takes seconds to raise the cluster version, and the comparison fills that time.
     compare_if_enabled(Moment::AtTheEnd, from, &mut steps);
+    finish(from, &mut steps);
     steps
 }
 
@@ -166,10 +168,7 @@ fn rewrite_member_list(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
         return;
     }
     let why = format!("a database may still list a promoted member as a learner, and {} would trust that", path.to);
-    let sizes = survey.serving().filter_map(|(_, etcd)| etcd.db_size);
-    let estimate = estimate::transfer(Bytes(sizes.map(|size| size.0).sum()));
-    let step = Step::new(ClusterOp::RewriteMemberList, why);
-    steps.push(step.between(cluster_gates(from)).takes(estimate));
+    steps.push(Step::new(ClusterOp::RewriteMemberList, why).between(cluster_gates(from)));
 }
 
 /// Adds the raft snapshot step. It is slow, so it comes after every step that may still refuse, and before the backup.
@@ -190,6 +189,18 @@ fn take_raft_snapshots(from: &StepInputs<'_>, to_change: &[SurveyedMember<'_>], 
     };
     let take = ClusterOp::TakeRaftSnapshots(needed);
     steps.push(Step::new(take, why).between(cluster_gates(from)).takes(estimate));
+}
+
+/// Adds the two steps before the first stop. With a large database the backup comes first, because its verification reads the
+/// snapshots that the comparison needs.
+pub fn compare_and_back_up(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
+    if from.survey.serving().all(|(_, etcd)| is_cheap_member(etcd)) {
+        compare_if_enabled(Moment::BeforeFirstStop, from, steps);
+        backup(from, steps);
+    } else {
+        backup(from, steps);
+        compare_if_enabled(Moment::BeforeFirstStop, from, steps);
+    }
 }
 
 /// Adds a comparison of the members' data, if the spec wants it and the members support it at that moment.
@@ -320,7 +331,7 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
         before.extend(downgrade_gates(from));
     }
     after.extend(rolling::settle_gate(from, member));
-    after.extend(Gate::soak(rollout));
+    after.extend(watch::after_turn(from.cluster, member, if is_first { Place::First } else { Place::Later }));
     let mut why = match role {
         Role::Leader => "the leader goes last, so leadership changes only once".to_owned(),
         Role::Follower | Role::Down => "stopping a follower does not cause an election".to_owned(),

@@ -41,6 +41,7 @@ pub fn with_members(running: &str, count: usize) -> Situation {
     Situation {
         cluster: cluster(running, &names),
         inventory: Inventory {
+            has_compared_snapshots: false,
             places_here: Vec::new(),
             addresses: Default::default(),
             progress: None,

@@ -6,8 +6,10 @@ use async_trait::async_trait;
 
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
 use super::member_runtime::CREATE_DEADLINE;
+use super::response::ScriptCall;
 use super::restart_timer::{self, Comeback, SavedScript, TimerRequest};
 use super::service::{LAST_LINES, parse_state, start_deadline, started, stopped};
+use super::turn::{self, SentTurn, TurnRequest};
 use super::{
     CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, RetiredService, Room, START_WATCH,
     StartOutcome, StopOutcome, Templates, Trial, TrialOutcome, layout, log, member_args, staged_path,
@@ -27,6 +29,23 @@ pub(super) struct ProcessMember<'a> {
 }
 
 impl ProcessMember<'_> {
+    fn stop_call(&self, timeout: Duration, room: Room) -> ScriptCall {
+        let args = [self.dir, &hundredths(timeout), &self.site.data_dir, self.wal_dir(), room.word()];
+        ScriptCall::new(scripts::STOP_PROCESS, &args, timeout.saturating_add(MARGIN))
+    }
+
+    fn start_call(&self, more: &[String], watch: Duration) -> ScriptCall {
+        let watched = hundredths(watch);
+        let mut args = vec![self.dir, &watched, LAST_LINES, &self.site.data_dir, self.wal_dir()];
+        args.extend(more.iter().map(String::as_str));
+        ScriptCall::new(scripts::START_PROCESS, &args, start_deadline(watch))
+    }
+
+    fn comeback(&self) -> Comeback<'_> {
+        let args = [self.dir, &hundredths(TIMER_WATCH), LAST_LINES, &self.site.data_dir, self.wal_dir()];
+        Comeback::of_binary(SavedScript::new(scripts::START_PROCESS, &args), self.site)
+    }
+
     fn wal_dir(&self) -> &str {
         self.site.wal_dir.as_deref().unwrap_or_default()
     }
@@ -52,8 +71,7 @@ impl MemberRuntime for ProcessMember<'_> {
     }
 
     async fn stop(&self, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
-        let args = [self.dir, &hundredths(timeout), &self.site.data_dir, self.wal_dir(), room.word()];
-        stopped(&run_script(self.host, scripts::STOP_PROCESS, &args, timeout.saturating_add(MARGIN)).await?)
+        stopped(&self.stop_call(timeout, room).run(self.host).await?)
     }
 
     async fn start(&self, watch: Duration) -> Result<StartOutcome, RuntimeError> {
@@ -61,19 +79,26 @@ impl MemberRuntime for ProcessMember<'_> {
     }
 
     async fn arm_timer(&self, request: &TimerRequest<'_>) -> Result<(), RuntimeError> {
-        let args = [self.dir, &hundredths(TIMER_WATCH), LAST_LINES, &self.site.data_dir, self.wal_dir()];
-        let start = SavedScript::new(scripts::START_PROCESS, &args);
-        restart_timer::arm(self.host, self.site, request, Comeback::of_binary(start, self.site)).await
+        restart_timer::arm(self.host, self.site, request, self.comeback()).await
+    }
+
+    fn takes_whole_turns(&self) -> bool {
+        self.host.is_far()
+    }
+
+    async fn send_turn(&self, timer: &TimerRequest<'_>, turn: &TurnRequest<'_>) -> Result<SentTurn, RuntimeError> {
+        let (fence, arm) = restart_timer::arming(self.host, self.site, timer, self.comeback())?;
+        let (timeout, room) = turn.stop;
+        let mut calls = vec![arm, self.stop_call(timeout, room)];
+        calls.extend(turn::calls_after_stop(self.site, turn, |watch| self.start_call(&[], watch))?);
+        turn::send(self.host, fence, calls).await
     }
 
     async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
         if let Some(word) = more.iter().find(|word| word.contains('\n')) {
             return Err(RuntimeError::invalid("argument", word, "contains a line break"));
         }
-        let watched = hundredths(watch);
-        let mut args = vec![self.dir, &watched, LAST_LINES, &self.site.data_dir, self.wal_dir()];
-        args.extend(more.iter().map(String::as_str));
-        started(&run_script(self.host, scripts::START_PROCESS, &args, start_deadline(watch)).await?)
+        started(&self.start_call(more, watch).run(self.host).await?)
     }
 
     async fn read_log(&self, cursor: &str, limit: u32) -> Result<LogLines, RuntimeError> {

@@ -37,7 +37,7 @@ emit_lines() {
 }
 
 # The directory of the member's restart timer, if this script runs under one (restart-timer.sh).
-timer=${quorate_timer:-} disarms_timer=no
+timer=${quorate_timer:-} disarms_timer=no is_left_running=no
 
 # Call this before a start. The member may then run with its changed files, so the timer must leave them. The end of the
 # script disarms the timer.
@@ -73,6 +73,7 @@ finish() {
         emit timer disarmed
     fi
     emit end "$1"
+    [ "$1" = ok ] && [ "$is_left_running" = no ] || exit "${quorate_halt:-0}"
     exit 0
 }
 
@@ -240,6 +241,7 @@ read_process() {
 
 # Reports a process that did not stop on request, and whether it is suspended and so cannot handle signals.
 report_alive() { # PID
+    is_left_running=yes
     emit alive "$1"
     if read_process "$1" && [ "$state" = T ]; then emit suspended yes; fi
 }

@@ -4,6 +4,7 @@ main() {
     if find_container_process "$data"; then
         was=active
         check_disk_space "$data" "$2" "$3"
+        reset_during_stop "$pid"
     fi
     emit was "$was"
     now

@@ -9,6 +9,7 @@ main() {
         require_kubelet
         check_disk_space "$data" "$wal" "$space_check"
         emit was active
+        reset_during_stop "$pid"
         park_manifest
     else
         emit was inactive

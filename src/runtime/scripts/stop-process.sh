@@ -15,6 +15,7 @@ main() {
     emit was active
     ours=$pid
     ours_started=$started
+    reset_during_stop "$ours"
     now
     start_time=$now
     output=$(kill -TERM "$ours" 2>&1) || refuse_failed "sending SIGTERM to process $ours" "$output"

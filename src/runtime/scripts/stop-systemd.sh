@@ -9,6 +9,7 @@ main() {
         find_dependents "$unit"
         [ -z "$dependents" ] || append_to_file "$(dependents_file "$unit")" printf %s "$dependents"
     fi
+    reset_during_stop "$prop_main"
     now
     start_time=$now
     output=$(with_timeout "$seconds" systemctl stop -- "$unit" 2>&1)

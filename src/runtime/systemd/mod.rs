@@ -6,8 +6,10 @@ use async_trait::async_trait;
 
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
 use super::member_runtime::CREATE_DEADLINE;
+use super::response::ScriptCall;
 use super::restart_timer::{self, Comeback, SavedScript, TIMER_WATCH, TimerRequest};
 use super::service::{LAST_LINES, parse_state, start_deadline, started, stopped};
+use super::turn::{self, SentTurn, TurnRequest};
 use super::{
     CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, RetiredService, Room, START_WATCH,
     StartOutcome, StopOutcome, Trial, TrialOutcome, layout, log, staged_path,
@@ -31,6 +33,21 @@ pub(super) struct SystemdMember<'a> {
 }
 
 impl SystemdMember<'_> {
+    fn stop_call(&self, timeout: Duration, room: Room) -> ScriptCall {
+        let wal = self.site.wal_dir.as_deref().unwrap_or_default();
+        let args = [self.unit, &seconds(timeout), &self.site.data_dir, wal, room.word()];
+        ScriptCall::new(scripts::STOP_SYSTEMD, &args, timeout.saturating_add(MARGIN))
+    }
+
+    fn start_call(&self, watch: Duration) -> ScriptCall {
+        ScriptCall::new(scripts::START_SYSTEMD, &[self.unit, &seconds(watch), LAST_LINES], start_deadline(watch))
+    }
+
+    fn comeback(&self) -> Comeback<'_> {
+        let start = SavedScript::new(scripts::START_SYSTEMD, &[self.unit, &seconds(TIMER_WATCH), LAST_LINES]);
+        Comeback::of_binary(start, self.site)
+    }
+
     /// Starts the unit with more arguments. `start-systemd.sh` explains `until`.
     async fn start_with(&self, more: &[String], until: &str, watch: Duration) -> Result<StartOutcome, RuntimeError> {
         let data = &self.site.data_dir;
@@ -60,19 +77,27 @@ impl MemberRuntime for SystemdMember<'_> {
     }
 
     async fn stop(&self, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
-        let wal = self.site.wal_dir.as_deref().unwrap_or_default();
-        let args = [self.unit, &seconds(timeout), &self.site.data_dir, wal, room.word()];
-        stopped(&run_script(self.host, scripts::STOP_SYSTEMD, &args, timeout.saturating_add(MARGIN)).await?)
+        stopped(&self.stop_call(timeout, room).run(self.host).await?)
     }
 
     async fn start(&self, watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        let args = [self.unit, &seconds(watch), LAST_LINES];
-        started(&run_script(self.host, scripts::START_SYSTEMD, &args, start_deadline(watch)).await?)
+        started(&self.start_call(watch).run(self.host).await?)
     }
 
     async fn arm_timer(&self, request: &TimerRequest<'_>) -> Result<(), RuntimeError> {
-        let start = SavedScript::new(scripts::START_SYSTEMD, &[self.unit, &seconds(TIMER_WATCH), LAST_LINES]);
-        restart_timer::arm(self.host, self.site, request, Comeback::of_binary(start, self.site)).await
+        restart_timer::arm(self.host, self.site, request, self.comeback()).await
+    }
+
+    fn takes_whole_turns(&self) -> bool {
+        self.host.is_far()
+    }
+
+    async fn send_turn(&self, timer: &TimerRequest<'_>, turn: &TurnRequest<'_>) -> Result<SentTurn, RuntimeError> {
+        let (fence, arm) = restart_timer::arming(self.host, self.site, timer, self.comeback())?;
+        let (timeout, room) = turn.stop;
+        let mut calls = vec![arm, self.stop_call(timeout, room)];
+        calls.extend(turn::calls_after_stop(self.site, turn, |watch| self.start_call(watch))?);
+        turn::send(self.host, fence, calls).await
     }
 
     async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {

@@ -3,7 +3,6 @@
 //! VERSION/etcd.
 
 mod binary;
-mod clients;
 mod copy;
 mod data_swap;
 mod leftovers;

@@ -12,6 +12,7 @@ use crate::health::cluster::is_without_data;
 use crate::observe::{Purpose, auth};
 use crate::plan::commands::cure_trial::may_list_absent_member;
 use crate::session::base::{SessionError, run_under_way};
+use crate::session::observation::LargeData;
 use crate::session::observation::{NeedsFiles, Observer, Scope, lookups, run_on_hosts};
 use crate::session::planning::restore_outlook::restore_outlook;
 use crate::session::planning::{drift_input, observe_certificates};
@@ -111,9 +112,8 @@ async fn observe_health(observer: &Observer<'_>, depth: Depth) -> Result<Found, 
         Box::pin(observer.consult_backups(&mut live)).await;
     }
     Box::pin(observer.look_for_forks(&mut live)).await;
-    if drift::compares_hashes(observer.drift, &live.observation.inventory) {
-        live.observation.compare_hashes(&observer.modules.knowledge).await;
-    }
+    let large = if depth == Depth::Spec { LargeData::WhenDue } else { LargeData::AsRecorded };
+    Box::pin(observer.add_declared_hashes(&mut live.observation, large)).await;
     if depth == Depth::Spec && observer.cluster.updates_kubeadm {
         lookups::kubeadm_config(&mut live.observation.inventory, &live.hosts).await;
     }

@@ -40,7 +40,7 @@ use crate::session::planning::restore_outlook::restore_source;
 use crate::session::planning::{Planned, Planner, check_ca_of_new_members};
 use crate::session::stored::{BackupStore, ClusterHistory};
 use crate::spec::model::{Cluster, Verify};
-use crate::units::{Bytes, ClusterName, Revision, Timestamp};
+use crate::units::{ClusterName, Revision, Timestamp};
 
 /// More than an identity record has, because keys have come and gone between the two.
 const COMPARED_KEYS: usize = 256;
@@ -116,7 +116,7 @@ async fn open_restore<'a>(
 async fn open_large_file(cluster: &Cluster, source: &RestoreOrigin) -> Option<Opened> {
     match source {
         RestoreOrigin::Backup(path) if is_named_by_path(cluster, source) => {
-            backup::open_unverified(path.as_ref()).await.filter(is_large)
+            backup::open_unverified(path.as_ref()).await.filter(Opened::is_large)
         }
         _ => None,
     }
@@ -222,25 +222,26 @@ async fn plan_opened(
     // A cluster with v2 keys is assembled on this machine, also without a test restore.
     let runs_here = (is_tested || opened.v2_archive.is_some()).then_some(&cluster.version);
     let exposure = live.gathered.provenance.check_runs(cluster, runs_here).map_err(SessionError::Refused)?;
-    let is_deferred = is_tested && restore.is_run && can_test_in_run(history, &opened, &plan).await;
+    let is_plain = is_as_its_manifest(&opened).await;
+    let is_unedited = opened.snapshot == restore.opened.snapshot;
+    // Nothing shows who has written a backup that is named by its path.
+    let has_record = !is_named_by_path(cluster, &request.source) && opened.was_tested_by(&cluster.version);
+    let is_recorded = is_tested && is_plain && is_unedited && has_record;
+    let is_deferred = is_tested && !is_recorded && is_plain && restore.is_run && can_test_in_run(&opened, &plan);
     if !is_deferred {
         backup::verify_file(&mut opened.clone(), &progress).await.map_err(SessionError::NotRestorable)?;
     }
     if is_tested {
-        if !is_deferred {
-            if is_large(&opened) {
-                events(Event::slow_operation(StepId(0), "test restore", None));
-            }
-            // The restore that follows an installation has its own.
-            let by = if plan.kind == Kind::Install && is_large(&opened) {
-                ExamineBy::Hash { bump: None }
-            } else {
-                ExamineBy::Keys
-            };
-            examined = examine(history, by, &opened, &live).await?;
+        if is_recorded {
+            add_key_digest(&mut examined, &opened).await;
+        } else if !is_deferred && opened.is_large() {
+            events(Event::slow_operation(StepId(0), "test restore", None));
+            examined = examine(history, ExamineBy::Start { bump: None }, &opened, &live).await?;
+        } else if !is_deferred {
+            examined = examine(history, ExamineBy::Keys, &opened, &live).await?;
         }
-        plan = decide_restore(planner, &mut live, &source(&examined, Proof::Trial), request, rebuild.as_ref(), events)
-            .await?;
+        let proof = if is_recorded { Proof::Recorded } else { Proof::Trial };
+        plan = decide_restore(planner, &mut live, &source(&examined, proof), request, rebuild.as_ref(), events).await?;
         for action in plan.actions_mut() {
             if let Action::LayRestored(action) = action {
                 action.tests_restore = is_deferred;
@@ -304,7 +305,7 @@ async fn plan_opened(
         v3.keys = None;
         v3.hash_kv = None;
     }
-    live.restore = Some(RestoreWorld { opened, examined, packed_dir, carried: Default::default() });
+    live.restore = Some(RestoreWorld { opened, examined, is_as_staged, packed_dir, carried: Default::default() });
     Ok(Planned { plan, live })
 }
 
@@ -426,21 +427,31 @@ async fn decide_restore(
     Ok(plan)
 }
 
-/// Whether the test restore can overlap the transfer, because it would not change the plan, and no member stops before.
-async fn can_test_in_run(history: &ClusterHistory<'_>, opened: &Opened, plan: &Plan) -> bool {
+/// Whether a test restore would find nothing that the plan needs and the manifest lacks.
+async fn is_as_its_manifest(opened: &Opened) -> bool {
     let (Some(snapshot), Some(recorded), None) = (&opened.snapshot, &opened.kept.manifest.v3, &opened.v2_archive)
     else {
         return false;
     };
-    let has_transfer = plan.steps().any(|step| matches!(step.action, Action::LayRestored(_)));
-    let has_hash = history.modules.knowledge.features(&history.cluster.version).has(Feature::HashKv);
-    if !is_large(opened) || !has_transfer || !has_hash || opened.is_database() {
-        return false;
-    }
     let revision = recorded.revision;
     let is_as_recorded =
         move |db: &SnapshotDb| Ok(db.revisions()?.current == revision && !db.has_alarm_or_downgrade()?);
     SnapshotDb::read(&snapshot.path, is_as_recorded).await.unwrap_or(false)
+}
+
+/// Whether the test restore can overlap the transfer, before which no member stops.
+fn can_test_in_run(opened: &Opened, plan: &Plan) -> bool {
+    let has_transfer = plan.steps().any(|step| matches!(step.action, Action::LayRestored(_)));
+    opened.is_large() && has_transfer && !opened.is_database()
+}
+
+/// The members of a small cluster are compared with the digest of all its keys.
+async fn add_key_digest(examined: &mut Examined, opened: &Opened) {
+    if let (Some(v3), Some(snapshot), false) = (&mut examined.v3, &opened.snapshot, opened.is_large())
+        && let Ok(digest) = SnapshotDb::read(&snapshot.path, SnapshotDb::key_digest).await
+    {
+        v3.keys.get_or_insert(digest);
+    }
 }
 
 async fn examine(
@@ -468,11 +479,6 @@ async fn examine(
     };
     let examined = backup::examine(by, opened, &tools, &history.state.scratch_dir()?).await;
     examined.map_err(SessionError::NotRestorable)
-}
-
-/// The test restore of a smaller snapshot takes about a second, and lets the plan show its keys.
-fn is_large(opened: &Opened) -> bool {
-    opened.snapshot.as_ref().is_some_and(|snapshot| snapshot.size >= Bytes::mebi(32))
 }
 
 /// Returns the snapshot that an interrupted restore has given the members, and whether that is really it. One with the holdings

@@ -1,6 +1,7 @@
 //! Gives refused plans and failed runs the advice of the diagnosis. The planner tries that advice first, for which only
 //! hosts and the state are read.
 
+use super::hashes::LargeData;
 use super::observe::{Live, run_on_hosts};
 use super::observer::Observer;
 use crate::diff::certificates::Observed;
@@ -12,7 +13,7 @@ use crate::plan::Input;
 use crate::plan::base::cures::{advise_refusals, refuse_if_partly_destroyed};
 use crate::plan::commands::apply::{ApplyRequest, Past};
 use crate::plan::commands::cure_trial::AdvicePlanner;
-use crate::plan::model::{Note, Plan, Refusal};
+use crate::plan::model::{Action, ClusterOp, Note, Plan, Refusal};
 use crate::plan::rules::PlanRule;
 use crate::session::base::{SessionError, run_under_way};
 use crate::units::{Fix, Minor, Timestamp};
@@ -83,8 +84,13 @@ impl Observer<'_> {
         if *ending == Ending::Succeeded {
             self.history.remember_failure(None);
         }
-        let Ending::Failed { reason, .. } = ending else { return };
-        let observation = self.observe_again(Purpose::Check, self.cluster, &live.hosts).await;
+        let Ending::Failed { reason, step, .. } = ending else { return };
+        let mut observation = self.observe_again(Purpose::Check, self.cluster, &live.hosts).await;
+        let action = step.and_then(|step| plan.step(step)).map(|step| &step.action);
+        if matches!(action, Some(Action::Cluster(ClusterOp::CompareData { .. }))) {
+            // This also replaces the recorded comparison, by which the members may still agree.
+            Box::pin(self.add_hashes(&mut observation, LargeData::Now)).await;
+        }
         let mut causes = self.diagnose(&observation.inventory);
         let failed = FailedCommand::new(
             plan.finishing_arguments(),

@@ -3,6 +3,7 @@
 mod connect;
 mod connector;
 mod diagnosis;
+mod hashes;
 pub(crate) mod identity;
 pub(super) mod lookups;
 mod observe;
@@ -13,5 +14,6 @@ mod timers;
 
 pub(super) use connect::{Hosts, clock_of};
 pub(super) use connector::NeedsFiles;
+pub(super) use hashes::{LargeData, Snapshots};
 pub(super) use observe::{FromHistory, Live, OpenNeighbor, PROBE_DEADLINE, Scope, run_on_hosts};
 pub(super) use observer::{Existence, Observer};

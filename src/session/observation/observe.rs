@@ -18,8 +18,8 @@ use crate::execute::world::RestoreWorld;
 use crate::facts::inventory::{Device, Holds, HostFacts, Inventory, MemberView, PlaceHere};
 use crate::facts::survey::Survey;
 
+use super::hashes::LargeData;
 use crate::health::address::Locator;
-use crate::health::cluster::is_cheap_to_hash;
 use crate::health::identity::{Evidence, moved};
 use crate::host::Host;
 use crate::observe::{
@@ -152,10 +152,7 @@ impl Observer<'_> {
         let cluster = if scope == Scope::Membership { self.cluster.with_absent() } else { self.cluster.clone() };
         let seen_files = FileCache::read(&self.state.seen_files());
         let nonce = new_id();
-        // Hashing a large database stalls its writes. Only a command that holds the lock is about to change something anyway.
-        let hashes_if_cheap = hashes == Toggle::On && self.lock.is_none();
-        let hashes = if hashes_if_cheap { Toggle::Off } else { hashes };
-        let options = || self.observe_options(&seen_files, &nonce, hashes);
+        let options = || self.observe_options(&seen_files, &nonce);
         let earlier = self.history.baseline();
         let last_seen = earlier.as_ref().map(Baseline::last_seen).unwrap_or_default();
         let peers = links::expected_peers(self.cluster, &last_seen);
@@ -180,8 +177,9 @@ impl Observer<'_> {
         let later = join_all(each).await;
         observations.extend(later);
         let mut observation = combine_observations(&cluster, observations, &options).await;
-        if hashes_if_cheap && is_cheap_to_hash(&observation.inventory) {
-            Box::pin(observation.compare_hashes(&self.modules.knowledge)).await;
+        if hashes == Toggle::On {
+            // A run compares a large database in a step of its own, after the approval.
+            Box::pin(self.add_hashes(&mut observation, LargeData::AsRecorded)).await;
         }
         observation.inventory.places_here = self.local_disks();
         tracing::debug!("observed all hosts and members");
@@ -205,6 +203,7 @@ impl Observer<'_> {
             Box::pin(lookups::tools(self.cluster, &mut observation.inventory.members, &hosts)).await;
         });
         super::peer_trials::record(&mut observation.inventory, trials);
+        tracing::debug!("tried the links between the members");
         let gathered = Gathered { controller_arch: Platform::of_controller().arch, ..Gathered::default() };
         Ok(Live {
             hosts,
@@ -246,7 +245,7 @@ impl Observer<'_> {
         hosts: &Hosts,
     ) -> Observation {
         let seen_files = FileCache::read(&self.state.seen_files());
-        let options = self.observe_options(&seen_files, &new_id(), Toggle::Off);
+        let options = self.observe_options(&seen_files, &new_id());
         let members = cluster.members.iter().filter_map(|member| Some((member, hosts.get(&member.name)?)));
         let each = members.map(|(member, host)| observe_member(purpose, cluster, member, host, &[], &options));
         let observation = combine_observations(cluster, join_all(each).await, &options).await;
@@ -258,7 +257,7 @@ impl Observer<'_> {
     /// the new member, is known only once the existing members have been observed.
     pub(in crate::session) async fn observe_new_members(&self, observation: &mut Observation, hosts: &Hosts) {
         let seen_files = FileCache::default();
-        let options = self.observe_options(&seen_files, &new_id(), Toggle::Off);
+        let options = self.observe_options(&seen_files, &new_id());
         let is_new = |member: &&crate::spec::model::Member| {
             let host = observation.inventory.member(&member.name).and_then(|view| view.host.known());
             host.is_some_and(|host| host.member.is_none())
@@ -308,7 +307,7 @@ impl Observer<'_> {
         }
     }
 
-    fn observe_options<'a>(&'a self, seen_files: &'a FileCache, nonce: &str, hashes: Toggle) -> ObserveOptions<'a> {
+    fn observe_options<'a>(&'a self, seen_files: &'a FileCache, nonce: &str) -> ObserveOptions<'a> {
         ObserveOptions {
             knowledge: &self.modules.knowledge,
             seen_files,
@@ -316,7 +315,6 @@ impl Observer<'_> {
             nonce: nonce.to_owned(),
             probe_deadline: PROBE_DEADLINE.duration(),
             etcd_deadline: self.etcd_timeout.duration(),
-            hashes,
         }
     }
 

@@ -28,6 +28,7 @@ use crate::session::observation::{Existence, Live, NeedsFiles, Scope};
 use crate::session::stored::{changing_runs, has_succeeded};
 use crate::spec::model::{Cluster, SettingsPolicy, Toggle, ToolPolicy};
 use crate::state::StoredRun;
+use crate::units::Span;
 use crate::units::{MemberName, Version};
 
 /// The number of past runs of the same kind that are used to estimate step durations.
@@ -247,6 +248,11 @@ pub(crate) fn check_declares(cluster: &Cluster, saved: &Plan) -> Result<(), Sess
     }
     if declared.runtime.is_managed() && saved.declared.tools == ToolPolicy::Keep {
         declared.tools = ToolPolicy::Keep;
+    }
+    // The same holds for one that waits longer after each member than any evidence takes by default.
+    if declared.rollout.awaits_evidence && saved.declared.rollout.soak >= Span::from_secs(10) {
+        declared.rollout.awaits_evidence = false;
+        declared.rollout.soak = saved.declared.rollout.soak;
     }
     if saved.declared == declared {
         return Ok(());

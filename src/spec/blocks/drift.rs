@@ -39,7 +39,7 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> DriftPolicy {
         certificates: age(&section, "certificates", cx).unwrap_or(default.certificates),
         backup: age(&section, "backup", cx),
         compare_hashes: compare_hashes.unwrap_or(default.compare_hashes),
-        compare_small: compare_hashes.unwrap_or(default.compare_small),
+        compare_harmlessly: compare_hashes.unwrap_or(default.compare_harmlessly),
         ignore: check_names(&section, "ignore", &cx.names.checks.clone(), cx),
         ignore_unknown: check_names(&section, "ignore_unknown", &cx.names.all_checks.clone(), cx),
         releases: releases.unwrap_or(default.releases),

@@ -90,7 +90,8 @@ const MAX_SIZE: Bytes = Bytes::mebi(20 * 1024);
 pub fn default_rollout() -> Rollout {
     Rollout {
         allow_downtime: false,
-        soak: Span::from_secs(10),
+        soak: Span::default(),
+        awaits_evidence: true,
         rung_soak: Span::default(),
         hold_before: None,
         holds_after_first_member: false,
@@ -124,13 +125,15 @@ pub fn rollout(file: FileId, block: &Block, cx: &mut Cx) -> (Rollout, Option<Set
     let users = [("may-change", Users::MayChange), ("frozen", Users::Frozen)];
     let failures = [("rollback-member", OnFailure::RollbackMember), ("halt", OnFailure::Halt)];
     let settings = section.choice("settings", &settings, cx);
+    let soak = duration(&section, "soak", cx);
     let rollout = Rollout {
         allow_downtime: section.flag("allow_downtime", cx).map_or(defaults.allow_downtime, |flag| flag.value),
         removes_unlisted: section
             .choice("unlisted_members", &[("refuse", false), ("remove", true)], cx)
             .unwrap_or(false),
         min_members: section.whole_number("min_members", 1..=MAX_MEMBERS, cx).and_then(|min| min.value.try_into().ok()),
-        soak: duration(&section, "soak", cx).unwrap_or(defaults.soak),
+        soak: soak.unwrap_or(defaults.soak),
+        awaits_evidence: soak.is_none(),
         rung_soak: duration(&section, "rung_soak", cx).unwrap_or(defaults.rung_soak),
         hold_before: section.choice(
             "hold_before",

@@ -14,8 +14,9 @@ pub struct DriftPolicy {
     pub backup: Option<Age>,
     /// Whether each check compares the data of all members by HashKV, which reads the whole database.
     pub compare_hashes: Toggle,
-    /// Whether it compares small databases anyway. On unless the spec sets `compare_hashes`.
-    pub compare_small: Toggle,
+    /// Whether it otherwise compares small databases at each check, and large ones daily by their snapshots.
+    /// On unless the spec sets `compare_hashes`.
+    pub compare_harmlessly: Toggle,
     /// The names of checks to skip because their findings are intended.
     pub ignore: BTreeSet<String>,
     /// The names of checks that need not be able to run. Their findings are still reported.
@@ -41,7 +42,7 @@ impl Default for DriftPolicy {
             certificates: Age::from_days(30),
             backup: None,
             compare_hashes: Toggle::Off,
-            compare_small: Toggle::On,
+            compare_harmlessly: Toggle::On,
             ignore: BTreeSet::new(),
             ignore_unknown: BTreeSet::new(),
             releases: ExposurePolicy::Advise,

@@ -19,8 +19,11 @@ pub struct Rollout {
     /// A plan that ends with fewer voters is refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) min_members: Option<usize>,
-    /// How long all members must stay healthy after each member is changed. Defaults to 10 s.
+    /// How long all members must stay healthy after each member is changed. Zero if the spec does not say.
     pub soak: Span,
+    /// The spec sets no soak, so the run waits for evidence that each member works.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) awaits_evidence: bool,
     /// How long to wait between the rungs of a multi-version upgrade. Defaults to no wait.
     #[serde(default, skip_serializing_if = "Span::is_zero")]
     pub rung_soak: Span,
@@ -50,7 +53,7 @@ pub struct Rollout {
     pub gate_timeout: Span,
     /// The wait per member when v2 data exceeds 50 MB. Defaults to 2 min, as etcd's upgrade guides recommend.
     pub v2_settle: Span,
-    /// Whether the data of all members is compared by HashKV before the first stop and at the end.
+    /// Whether the data of all members is compared before the first stop and at the end.
     pub compare_hashes: Toggle,
     /// How to handle options that the new version does not accept.
     #[serde(default)]

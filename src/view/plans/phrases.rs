@@ -74,6 +74,10 @@ fn condition(gate: &Gate, subject: Option<&MemberName>) -> String {
         Gate::CaughtUp { member, entries, .. } => {
             format!("{}at most {} raft entries behind the leader", prefix(member), grouped(entries.0))
         }
+        Gate::Settled { member, watchers: 0, .. } => format!("{}commits, and reaches its peers", prefix(member)),
+        Gate::Settled { member, watchers, .. } => {
+            format!("{}commits, reaches its peers, and has {watchers} watches again", prefix(member))
+        }
         Gate::Soak { span: duration } => format!("all stay healthy for {}", span(*duration)),
         Gate::V2Settle { size, source, span: duration } => {
             format!("{} for v2 data of {size} to settle ({source})", span(*duration))

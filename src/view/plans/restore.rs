@@ -28,6 +28,7 @@ pub fn source_rows(plan: &Plan, backup: &RestoreSource) -> [(&'static str, Strin
             "by its checksum on each host. No member stops until a test restore has passed"
         }
         Proof::Trial if is_database => "by its structure and a test restore with the target version, just now",
+        Proof::Recorded => "by its checksums, and a test restore with the target version when it was taken",
         Proof::Manifest if is_database => "by its structure; no test restore",
         Proof::Trial => "by its checksums and a test restore with the target version, just now",
         Proof::Manifest if backup.snapshot_file.is_some() => "by its checksum; no test restore",

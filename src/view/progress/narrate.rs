@@ -332,7 +332,7 @@ fn done(detail: &Detail, doing: &str) -> String {
             format!("backup {id}: {size}{revision}, in {dir}, verified: {}", words::checks(checks))
         }
         Detail::DataEqual { revision, hash, members } => format!(
-            "data is consistent on {}: HashKV {hash:08x} at revision {}",
+            "data is consistent on {}: hash {hash:08x} at revision {}",
             count(*members, "member"),
             grouped(revision.0)
         ),

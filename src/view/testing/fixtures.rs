@@ -229,6 +229,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         declared: declared(to),
         basis,
         summary: Summary {
+            compares_snapshots: false,
             inaccessible: Vec::new(),
             from: from.map(version),
             to: version(to),
@@ -481,6 +482,7 @@ pub fn creation() -> Plan {
     };
     let mut plan = plan(Kind::Create, basis, None, to);
     plan.summary = Summary {
+        compares_snapshots: false,
         inaccessible: Vec::new(),
         from: None,
         to: version(to),

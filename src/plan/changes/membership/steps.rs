@@ -7,11 +7,13 @@ use super::joining::Joiner;
 use crate::erased::Order as _;
 use crate::facts::settings::SettingsChange;
 use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::cluster::is_cheap_to_hash;
 use crate::knowledge::Feature;
 use crate::plan::base::input::Input;
 use crate::plan::base::releases::Pins;
 use crate::plan::base::{estimate, releases};
 use crate::plan::model::{BackupAction, ClusterOp, Gate, Joining, MembershipChange, Moment, Retirement, Step, Undo};
+use crate::plan::steps::watch;
 use crate::plan::steps::{backup, stage_op};
 use crate::site::Trial;
 use crate::spec::model::{HoldPoint, Runtime, Toggle};
@@ -70,6 +72,7 @@ pub fn build(
     // A CORRUPT alarm blocks the backup, and must stay until the corrupt member can no longer serve clients.
     let (early, late) = if changes.corrupt.is_empty() { (backup, None) } else { (None, backup) };
     builder.back_up(early, kept, "the backup is verified before the member list changes");
+    builder.compare_kept(kept);
     // This comes before the changes, because a plan without those would not catch up on it.
     for (name, edit) in edits {
         let why = "if it ever starts without data, it must not create a cluster of the former members";
@@ -94,7 +97,7 @@ pub fn build(
             builder.join(change.name(), joiner);
         }
     }
-    builder.compare();
+    builder.compare(kept);
     builder.steps
 }
 
@@ -209,9 +212,9 @@ impl<'a> Builder<'a> {
         self.voters.extend(peer_urls.iter().cloned());
         self.serving.push(name.clone());
         let mut after = vec![self.gate()];
-        let soak = self.input.cluster.rollout.soak;
+
         // The soak watches only the members of this gate, because others may have left.
-        after.extend(Gate::soak(&self.input.cluster.rollout));
+        after.extend(watch::after_join(&self.input.cluster.rollout, name));
         let as_learner = self.has(Feature::Learners);
         let why = if as_learner {
             "a learner does not count toward quorum, so the cluster does not depend on it until it has caught up"
@@ -219,7 +222,8 @@ impl<'a> Builder<'a> {
             "the other members keep quorum even if it never starts"
         };
         let copying = estimate::transfer(self.db_size).duration();
-        let duration = Span::from(copying + estimate::START.duration() + soak.duration().max(CONNECTED_FOR.duration()));
+        let duration =
+            Span::from(copying + estimate::START.duration() + estimate::wait(&after).max(CONNECTED_FOR).duration());
         let join = Step::membership(
             name,
             MembershipChange::Join(Joining { peer_urls, as_learner, first_start, on_failure }),
@@ -228,13 +232,22 @@ impl<'a> Builder<'a> {
         self.steps.push(join.before(before).after(after).undo(Undo::RemoveAgain).takes(duration));
     }
 
-    fn compare(&mut self) {
-        let is_wanted = self.input.cluster.rollout.compare_hashes == Toggle::On && self.has(Feature::HashKv);
-        if is_wanted && self.changes.joining().next().is_some() {
-            let compare = ClusterOp::CompareData { moment: Moment::AtTheEnd };
-            let duration = estimate::read(self.db_size);
+    fn compares(&self) -> bool {
+        self.input.cluster.rollout.compare_hashes == Toggle::On && self.has(Feature::HashKv)
+    }
+
+    /// Planning has compared a small database already.
+    fn compare_kept(&mut self, kept: &Survey<'_>) {
+        if self.compares() && !is_cheap_to_hash(self.input.inventory) && kept.serving().count() > 1 {
+            let why = "the members that stay must agree before the member list changes";
+            self.steps.push(Step::compare_data(Moment::BeforeFirstStop, kept, why));
+        }
+    }
+
+    fn compare(&mut self, kept: &Survey<'_>) {
+        if self.compares() && self.changes.joining().next().is_some() {
             let why = "new members must hold the same data as the others";
-            self.steps.push(Step::new(compare, why).takes(duration));
+            self.steps.push(Step::compare_data(Moment::AtTheEnd, kept, why));
         }
     }
 }

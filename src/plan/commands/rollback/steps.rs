@@ -6,6 +6,7 @@ use crate::plan::model::{
     Action, BinaryChange, ClusterOp, Gate, MemberAction, Moment, ReplaceAction, Replacement, ReplacementPhase, Step,
     TurnOp, Undo,
 };
+use crate::plan::steps::watch;
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
 
@@ -123,7 +124,7 @@ fn end(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps:
     let minor = replacement.to.minor();
     let mut after = health_gates.clone();
     after.push(Gate::ClusterVersion { minor, within: rollout.version_timeout });
-    after.extend(Gate::soak(rollout));
+    after.extend(watch::after_start_of_all(rollout));
     let why = "all members must be serving at the old cluster version";
     let finish = Action::Finish { version: replacement.to.clone(), minor };
     steps.push(Step::new(finish, why).takes(estimate::member(&[], &after)).after(after));

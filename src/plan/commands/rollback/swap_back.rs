@@ -20,6 +20,7 @@ use crate::plan::preconditions::preparation::settings;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::summary::clients;
 use crate::plan::steps::upgrade::{self, StepInputs, cluster_gates, health_gates_by_name, member_gates};
+use crate::plan::steps::watch::{self, Place};
 use crate::plan::steps::{bring_up, rolling, stage_op};
 use crate::spec::model::OnFailure;
 use crate::units::{Problem, RuleId, Version};
@@ -228,7 +229,8 @@ fn member_step(
     if ends_healthy {
         after.extend_from_slice(health_gates);
         after.extend(rolling::settle_gate(from, &change.member));
-        after.extend(Gate::soak(rollout));
+        // It has run this binary before.
+        after.extend(watch::after_turn(from.cluster, &change.member, Place::Later));
     }
     let why = match (change.needs_recovery, role) {
         (true, Role::Down) => {

@@ -281,7 +281,7 @@ fn alarms(survey: &Survey<'_>, findings: &mut Findings) -> bool {
 fn equal_data(survey: &Survey<'_>, findings: &mut Findings) {
     let judged = health::cluster::data_equal(survey);
     if let (Ok([]), Some(Some(hash))) = (judged.as_deref(), survey.agreed(|etcd| etcd.hash_kv)) {
-        findings.pass(PlanRule::DataEqual, format!("HashKV at revision {} equal on all members", hash.revision));
+        findings.pass(PlanRule::DataEqual, format!("the data at revision {} is equal on all members", hash.revision));
     }
     findings.require(PlanRule::DataEqual, None, judged, "all members must hold the same data");
 }

@@ -2,6 +2,7 @@
 
 use crate::facts::inventory::{EtcdFacts, MemberFacts};
 use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::cluster::is_cheap_member;
 use crate::knowledge::{Feature, KeySpace, Knowledge};
 use crate::plan::base::transition::Transition;
 use crate::plan::model::{BackupAction, V2Backup, V3Backup};
@@ -15,7 +16,9 @@ pub fn action(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, too
     let features = knowledge.features(&etcd.server_version);
     let v3 = knowledge.backup_rules(&etcd.server_version).any(|rule| rule.saves == KeySpace::V3).then(|| V3Backup {
         not_older_than: survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.revision).max().unwrap_or_default(),
-        compare_by_hash_kv: features.has(Feature::HashKv) && knowledge.features(tools).has(Feature::HashKv),
+        compare_by_hash_kv: features.has(Feature::HashKv)
+            && knowledge.features(tools).has(Feature::HashKv)
+            && survey.serving().all(|(_, etcd)| is_cheap_member(etcd)),
     });
     // An upgrade to a release without the v2 store makes sure by itself that no unserved key is left.
     let is_left_to_upgrade = etcd.v2_keys.is_none() && !knowledge.backs_up_v2(tools);

@@ -11,6 +11,9 @@ use crate::units::{Span, Version};
 /// The time to elect a leader when the old one cannot transfer leadership: 1 to 2 s.
 const MAX_ELECTION: Span = Span::from_secs(2);
 
+/// A stop resets the connections that are left after half a second (`runtime/scripts/lib-reset.sh`).
+const UNTIL_RESET: Span = Span::from_secs(1);
+
 /// Returns the longest etcd request timeout of any member.
 fn request_timeout(survey: &Survey<'_>, knowledge: &Knowledge) -> Span {
     let election = survey.members.iter().map(|member| election_timeout(member, knowledge)).max();
@@ -25,8 +28,21 @@ fn watch_streams(survey: &Survey<'_>) -> u64 {
 
 /// Returns how long a member that runs `version` waits for open watches before it stops.
 pub(crate) fn drain_time(survey: &Survey<'_>, knowledge: &Knowledge, version: &Version) -> Span {
-    let waits = knowledge.timing().stop.drains_streams(version) && watch_streams(survey) > 0;
-    if waits { request_timeout(survey, knowledge) } else { Span::default() }
+    if !knowledge.timing().stop.drains_streams(version) || watch_streams(survey) == 0 {
+        Span::default()
+    } else if can_reset_connections(survey) {
+        UNTIL_RESET
+    } else {
+        request_timeout(survey, knowledge)
+    }
+}
+
+/// That takes root, and a view of the member's process, which a helper pod lacks.
+fn can_reset_connections(survey: &Survey<'_>) -> bool {
+    survey
+        .members
+        .iter()
+        .all(|member| member.host().is_some_and(|host| !host.unprivileged && host.launch.in_set.is_none()))
 }
 
 /// Describes the effect on clients of stopping members that run `from` one at a time.
@@ -59,6 +75,7 @@ pub(crate) fn notes(input: &Input<'_>, from: &Version, steps: &[Step]) -> Vec<St
     if input.knowledge.timing().stop.drains_streams(from) {
         match watch_streams(&survey) {
             0 => {}
+            _ if can_reset_connections(&survey) => {}
             streams => lines.push(format!(
                 "each member takes up to {timeout} longer to stop, because etcd waits for open watch streams \
                  ({streams} now); the estimate includes this"

@@ -7,7 +7,7 @@ use tokio::time::sleep;
 use super::read::Members;
 use super::{Host, Recorder, Task};
 use crate::etcd::{AuthState, Client, EtcdError, HashKv, Metrics};
-use crate::health::cluster::MAX_CHEAP_HASH;
+use crate::health::cluster::is_cheap_database;
 use crate::units::{ClusterId, Hinted, Problem, Revision, Sha256, fix, quorate};
 
 /// A member spends at most one part in this many on hashes.
@@ -106,7 +106,9 @@ async fn hash_if_cheap(
     revision: Revision,
 ) -> Result<Option<HashKv>, EtcdError> {
     let status = client.status().await?;
-    if status.cluster_id != cluster_id || status.is_learner || status.db_size >= MAX_CHEAP_HASH {
+    let size = status.db_size_in_use.unwrap_or(status.db_size);
+    let is_cheap = is_cheap_database(size, status.revision, None, client.metrics().await.ok().as_ref());
+    if status.cluster_id != cluster_id || status.is_learner || !is_cheap {
         return Ok(None);
     }
     if status.leader == Some(status.member_id) && client.member_list().await?.len() > 1 {

@@ -6,7 +6,6 @@ pub(crate) mod visit;
 use super::drift::RECHECK_DELAY;
 use super::reboot::{RebootScope, decide_reboot, observe_boots};
 use crate::diff::certificates::Observed;
-use crate::drift::compares_hashes;
 use crate::facts::inventory::Inventory;
 use crate::health::causes::{Cause, CauseKind, crash_loop};
 use crate::observe::Purpose;
@@ -16,6 +15,7 @@ use crate::plan::commands::unattended::{
 };
 use crate::plan::model::Plan;
 use crate::session::base::{Events, SessionError, run_under_way};
+use crate::session::observation::LargeData;
 use crate::session::observation::{Live, NeedsFiles, Observer, Scope, run_on_hosts};
 use crate::session::planning::{Planned, Planner, edited_members, observe_certificates, observe_holds};
 use crate::session::stored::ClusterHistory;
@@ -222,8 +222,10 @@ async fn observe_for(observer: &Observer<'_>, chore: Option<Chore>) -> Result<Li
     let purpose = if chore.is_some() { Purpose::Plan } else { Purpose::Check };
     let mut live = observer.observe_with(NeedsFiles::No, purpose, Scope::Present, Toggle::Off).await?;
     // A job that is refused or vetoed is planned in every round, so the comparison of a large database is left to its run.
-    if chore == Some(Chore::Replace) || compares_hashes(observer.drift, &live.observation.inventory) {
-        live.observation.compare_hashes(&observer.modules.knowledge).await;
+    if chore == Some(Chore::Replace) {
+        Box::pin(observer.add_hashes(&mut live.observation, LargeData::Now)).await;
+    } else {
+        Box::pin(observer.add_declared_hashes(&mut live.observation, LargeData::AsRecorded)).await;
     }
     Ok(live)
 }

@@ -50,7 +50,7 @@ pub(super) fn compare(moment: Moment) -> Description {
         Moment::BeforeFirstStop => Description {
             object: "before the first stop".to_owned(),
             summary: "check data consistency".to_owned(),
-            headline: "all members: compare HashKV at one revision, before the first stop".to_owned(),
+            headline: "all members: compare their data at one revision, before the first stop".to_owned(),
             ..comparison
         },
         Moment::AtTheEnd => Description {

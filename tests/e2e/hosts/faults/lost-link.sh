@@ -8,18 +8,6 @@ use_support link
 version_of() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/version" | text_field etcdserver; }
 options_of() { on_host "$1" cat /etc/default/etcd; }
 
-# Makes the next swap on a host linger, so that the controller can vanish before it starts the member.
-slow_down_swap() {
-  on_host "$1" "touch /run/slow-swap && cat >/usr/local/bin/mv && chmod +x /usr/local/bin/mv" <<HOST
-#!/bin/sh
-/bin/mv "\$@" || exit
-for target; do :; done
-[ "\$target" = $BINARY ] && /bin/mv /run/slow-swap /run/swapped 2>/dev/null || exit 0
-sleep 5
-HOST
-}
-end_slow_swap() { on_host "$1" rm -f /usr/local/bin/mv /run/slow-swap /run/swapped; }
-
 vanishes_after_swap() {
   local options
   each_lab_host slow_down_swap

@@ -6,6 +6,7 @@
 # runs: first
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers
+accept undone-by-kubeadm
 
 api=https://10.77.0.11:6443
 maps=$api/api/v1/namespaces/default/configmaps
@@ -46,6 +47,7 @@ lab_install static-pods 3.5.37
 "$TESTS/lab/registry" 3.6.18
 start_apiserver
 import_lab kubeadm
+sed -i '/soak = /d' "$SPEC/cluster.hcl"
 apiserver_pid=$(on_host h1 pgrep -x kube-apiserver)
 
 # One request for the whole run, so an interruption shows as missing events.
@@ -59,6 +61,7 @@ on_exit stop_child "$writer"
 wait_for 20 "the first writes" has_written 10
 
 change_version 3.6.18
+assert_eq "$(jq '[.. | objects | select(.watchers > 0)] | length' "$(dirname "$(journal)")/plan.json")" 1 "the gates that wait for the API server"
 lab_at_version 3.6.18
 wait_for 20 "writes after the upgrade" has_written $(($(wc -l <"$WORK/acknowledged") + 10))
 touch "$WORK/stop"

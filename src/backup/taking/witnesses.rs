@@ -1,0 +1,73 @@
+//! Compares a snapshot with snapshots of other members, where `HashKV` would make their clients wait.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use super::request::Progress;
+use super::v3_compare::LiveMember;
+use crate::backup::formats::manifest::Check;
+use crate::erased::join_all;
+use crate::etcd::{Client, KeysHash, SnapshotSpace, hash_replicas};
+use crate::units::{Bytes, MemberName, Revision, listed};
+
+/// The members' keys at one revision, as their own snapshots have them.
+pub(crate) type MemberHashes = BTreeMap<MemberName, KeysHash>;
+
+/// Leaves out a member that fails, or has compacted the revision.
+pub(super) async fn hash_witnesses(
+    witnesses: &[LiveMember<'_>],
+    revision: Revision,
+    (dir, size): (&Path, Bytes),
+    progress: &(dyn Fn(Progress) + Send + Sync),
+) -> MemberHashes {
+    // After this read, a member has applied the revision.
+    let current = witnesses.iter().map(async |witness| witness.client.linearizable_read().await.map(|_| *witness));
+    let current: Vec<LiveMember<'_>> = join_all(current).await.into_iter().flatten().collect();
+    let clients: Vec<&Client> = current.iter().map(|witness| witness.client).collect();
+
+    let received = parking_lot::Mutex::new(vec![0; clients.len()]);
+    let report = |position: usize, done: Bytes, each: Bytes| {
+        let mut received = received.lock();
+        received[position] = done.0;
+        let done = Bytes(received.iter().sum());
+        progress(Progress::Witnesses { done, of: done.max(Bytes(each.0 * received.len() as u64)) });
+    };
+    // The test restore makes its copy meanwhile.
+    let space = SnapshotSpace { dir, size, reserved: size };
+    let mut hashes = MemberHashes::new();
+    for (witness, hash) in current.iter().zip(hash_replicas(&clients, revision, space, &report).await) {
+        match hash {
+            Ok(hash) => hashes.extend(hash.map(|hash| (witness.name.clone(), hash))),
+            Err(error) => tracing::debug!(%error, "a member's snapshot is not compared"),
+        }
+    }
+    hashes
+}
+
+/// Returns one of two witnesses that agree with each other, if none agrees with the backup.
+pub(super) fn majority_against(own: KeysHash, witnesses: &MemberHashes) -> Option<&MemberName> {
+    let votes = |hash: KeysHash| witnesses.values().filter(|other| **other == hash).count();
+    witnesses.iter().find(|(_, hash)| votes(own) == 0 && votes(**hash) > 1).map(|(name, _)| name)
+}
+
+/// Records which members agree with the backup. One that differs does not fail it, because the source may be the right one.
+pub(super) fn checks(own: KeysHash, witnesses: &MemberHashes) -> Vec<Check> {
+    let (equal, different): (Vec<_>, Vec<_>) = witnesses.iter().partition(|(_, hash)| **hash == own);
+    let describe = |hash: &KeysHash| format!("{} keys, hash {:08x}", hash.keys, hash.hash);
+    let mut checks: Vec<Check> = different
+        .into_iter()
+        .map(|(name, hash)| Check {
+            what: format!("comparison with follower {name}"),
+            result: format!("failed: it has {}", describe(hash)),
+        })
+        .collect();
+    let verdict = match equal.as_slice() {
+        [] => "is not confirmed by another member".to_owned(),
+        _ => format!("matches {}", listed(equal.iter().map(|(name, _)| name.as_str()))),
+    };
+    checks.push(Check {
+        what: format!("test restore, all keys at revision {}", own.revision),
+        result: format!("{} {verdict}", describe(&own)),
+    });
+    checks
+}
