@@ -53,7 +53,7 @@ declare_data_dir /mnt/fast/etcd
 
 log "the move"
 run_expect 0 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" plan
-page_shows how-to/move-data "quorate plan" "$HOW_TO_APPLY"
+page_shows how-to/move-data "quorate plan" "$HOW_TO_APPLY" "$UNMARKED_STEPS" '/^  ~ data     of h2/,+7'
 apply_spec
 assert_contains "$APPLIED" "at /mnt/fast,"
 each_lab_host assert_runs_in /mnt/fast/etcd /mnt/fast/etcd/member/wal

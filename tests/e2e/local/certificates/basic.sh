@@ -43,7 +43,7 @@ log "rotation"
 declare_ca new-ca 'trust = [file("ca.pem")]'
 run_expect 0 quorate cert client app -out=new-app
 run_expect 0 briefly plan
-page_shows how-to/certificates#rotate-the-ca "quorate plan" "$HOW_TO_APPLY"
+page_shows how-to/certificates#rotate-the-ca "quorate plan" "$HOW_TO_APPLY" "$UNMARKED_STEPS"
 kill_at outcome stop apply
 run_expect 0 quorate apply -auto-approve
 assert_contains "$OUT" "clients must trust the new CA"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Follows docs/how-to/company-ca.md with a Vault server on loopback: issues certificates, renews them, and adds a member.
+# Follows "Use a company CA" in docs/how-to/certificates.md with a Vault server on loopback: issues certificates,
+# renews them, and adds a member.
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pages certificates maintenance
 
@@ -22,7 +23,7 @@ vault secrets enable -path=etcd -max-lease-ttl=87600h pki >/dev/null
 # Vault rejects a request that would outlive the CA, and this one has 200 days left.
 vault write etcd/root/generate/internal common_name=company ttl=4800h not_before_duration=2000h key_type=ec >/dev/null
 
-documented() { page_blocks how-to/company-ca "$1"; }
+documented() { page_blocks how-to/certificates#use-a-company-ca "$1"; }
 (cd "$SPEC" && documented sh | bash -e >/dev/null)
 documented hcl | declare_blocks
 role() { vault patch etcd/roles/member "$@" >/dev/null; }
@@ -35,13 +36,13 @@ assert_eq "$(signatures)" 0
 
 log "the documented role signs for the clients that it lists"
 run_expect 0 quorate cert client app
-page_shows how-to/company-ca "quorate cert client app"
+page_shows how-to/certificates#use-a-company-ca "quorate cert client app"
 openssl x509 -in "$SPEC/app.pem" -noout -checkend $((199 * 86400)) || fail "the certificate ends long before its CA"
 run_expect 0 quorate cert client patroni -no-common-name
-page_shows how-to/company-ca "quorate cert client patroni -no-common-name"
+page_shows how-to/certificates#use-a-company-ca "quorate cert client patroni -no-common-name"
 run_expect 1 quorate cert client billing
-OUT=$ERR page_shows how-to/company-ca "quorate cert client billing" '/^  Why:/,$'
-assert_all_shown how-to/company-ca
+OUT=$ERR page_shows how-to/certificates#use-a-company-ca "quorate cert client billing" '/^  Why:/,$'
+assert_all_shown how-to/certificates#use-a-company-ca
 
 log "one refused certificate leaves all hosts alone"
 role allowed_domains=m1,m2

@@ -55,7 +55,7 @@ set_variable() { sed -i -E "s/^($1 *=).*/\1 $2/" "$SPEC/test.auto.hclvars"; }
 # plan_shown PAGE VARIABLE...: checks the page's plan of an edit, which is not applied.
 plan_shown() {
   printf '%s\n' "${@:2}" >"$EDIT"
-  run_shown "$1" 0 "quorate plan" '/ --initial-cluster/' "$HOW_TO_APPLY"
+  run_shown "$1" 0 "quorate plan" '/ --initial-cluster/' "$HOW_TO_APPLY" "$UNMARKED_STEPS" '/update the initial-cluster/'
   rm "$EDIT"
 }
 
@@ -69,7 +69,7 @@ run_elsewhere() {
 assert_pages_show "$REPO"/src/plan/tests/snapshots/*__unavailable_release.snap hardened-hosts
 assert_pages_show "$REPO"/src/view/snapshots/*__a_run_in_which_clients_stalled_too_long_in_a_pipe.snap runs
 
-run_shown create 0 "quorate apply"
+run_shown create 0 "quorate apply" "$UNMARKED_STEPS"
 run_shown adopt-over-ssh 0 "quorate validate"
 run_shown adopt-over-ssh 0 "quorate plan"
 # Not run here, because it needs a host with that user. e2e/hosts/observe/import.sh covers the same options with other
@@ -87,13 +87,13 @@ plan_shown rewrite-settings 'settings = { snapshot-count = 5000 }' 'settings_pol
 run_shown backups 0 "quorate backup" '/^  checked /,$'
 BACKUP=$(basename "$(find "$SPEC/.quorate/backups" -name manifest.json -printf '%h\n')")
 etcdctl_at "127.0.0.1:$(sed -n 's/.*m1_client = \([0-9]*\).*/\1/p' "$SPEC/test.auto.hclvars")" put mistake yes
-run_shown restore 0 "quorate restore ID"
+run_shown restore 0 "quorate restore ID" "$UNMARKED_STEPS"
 run_documented backups 0 "quorate restore latest"
 run_documented restore 0 "quorate restore -from-scratch BACKUP"
 
 stop_manually m2
 rm -r "$SPEC/members/m2/data/member"
-run_shown members 0 "quorate apply -replace=m2"
+run_shown members 0 "quorate apply -replace=m2" "$UNMARKED_STEPS"
 
 for member in m2 m3; do
   stop_manually "$member"
@@ -112,7 +112,7 @@ run_expect 0 quorate defrag -auto-approve
 set_variable release '"3.6.18"'
 set_variable hold_before '"no-return"'
 run_shown runs 0 "quorate apply" "$UNMARKED_STEPS" "${PLAN_FOOTNOTES[@]}"
-run_shown rollback 0 "quorate rollback" '/^  mixed versions/'
+run_shown rollback 0 "quorate rollback" '/^  mixed versions/' "$UNMARKED_STEPS"
 run_expect 0 quorate apply -auto-approve
 run_documented rollback 0 "quorate plan -rollback -out=back.plan"
 run_documented rollback 0 "quorate apply back.plan"
@@ -131,9 +131,9 @@ run_shown upgrade 0 "quorate apply upgrade.plan"
 run_documented gitops 1 "quorate apply -check-spec pr.plan"
 plan_shown rollback 'release = "3.5.37"'
 
-run_shown restart#restart-the-members 0 "quorate restart"
+run_shown restart#restart-the-members 0 "quorate restart" "$UNMARKED_STEPS"
 run_documented restart 0 "quorate restart -member=m2"
-run_shown restart#defragment 0 "quorate defrag"
+run_shown restart#defragment 0 "quorate defrag" "$UNMARKED_STEPS"
 run_documented restart 0 "quorate defrag -compact"
 
 printf '%s\n' 'settings = { snapshot-count = 5000 }' 'settings_policy = "rewrite"' >"$EDIT"
@@ -168,7 +168,7 @@ run_documented certificates 0 "quorate cert client app -out=new-app"
 assert_all_shown "${!commands_shown[@]}"
 
 # local/certificates/basic.sh and vault.sh
-run_elsewhere certificates#renew company-ca
+run_elsewhere certificates#renew certificates#use-a-company-ca
 # local/rehearse/basic.sh
 run_elsewhere rehearse
 # hosts/pods/single-node.sh, hosts/containers/kubespray.sh, hosts/pods/rebuild.sh and local/disaster/drill.sh
@@ -178,7 +178,7 @@ run_elsewhere shared-state backups#encrypt-backups
 # local/s3/versions.sh
 run_elsewhere backups#get-back-deleted-or-overwritten-backups
 # hosts/statefulsets/basic.sh
-run_elsewhere statefulsets leave-bitnami
+run_elsewhere statefulsets
 # local/external/basic.sh imports by URL, and hosts/observe/unknown-runtime.sh over SSH.
 run_elsewhere external
 # local/maintenance and hosts/maintenance

@@ -29,7 +29,7 @@ documented() { page_blocks how-to/hooks#run-hooks-around-each-member hcl; }
   declare_blocks
 
 run_expect 0 briefly restart -auto-approve
-page_shows how-to/hooks#run-hooks-around-each-member "quorate restart" '/^Plan:/,$'
+page_shows how-to/hooks#run-hooks-around-each-member "quorate restart" '/^Plan:/,$' '/^ +[0-9]+  /'
 assert_calls restart "before_stop up" "after_start up"
 run_expect 0 quorate report -out="$WORK/report.html"
 assert_contains "$(sed -n '/<h2>Hooks/,/<h2>Unexpected/p' "$WORK/report.html")" "&lt;b&gt;remove"
