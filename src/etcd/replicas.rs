@@ -33,12 +33,12 @@ impl SnapshotSpace<'_> {
     }
 }
 
-/// Calls `read` with each member's position and snapshot, and returns the results in that order.
+/// Calls `read` with each member's snapshot, and returns the results in that order.
 pub(crate) async fn read_replicas<T: Send + 'static>(
     clients: &[&Client],
     space: SnapshotSpace<'_>,
     progress: ReplicaProgress<'_>,
-    read: impl Fn(usize, &SnapshotDb) -> Result<T, BoltError> + Copy + Send + 'static,
+    read: impl Fn(&SnapshotDb) -> Result<T, BoltError> + Copy + Send + 'static,
 ) -> Vec<Result<T, EtcdError>> {
     let at_once = space.capacity().min(MAX_AT_ONCE);
     let read_one = async |position: usize| {
@@ -48,7 +48,7 @@ pub(crate) async fn read_replicas<T: Send + 'static>(
             return Err(EtcdError::Sink { endpoint: client.label().to_owned(), request: CALL.to_owned(), reason });
         }
         let file = client.temporary_snapshot(space.dir, &|done, total| progress(position, done, total)).await?;
-        let found = SnapshotDb::read_file(file, move |db| read(position, db)).await;
+        let found = SnapshotDb::read_file(file, read).await;
         found.map_err(|error| client.snapshot_error(error.to_string()))
     };
     stream::iter(0..clients.len()).map(read_one).buffered(at_once.max(1) as usize).collect().await
@@ -61,5 +61,5 @@ pub(crate) async fn hash_replicas(
     space: SnapshotSpace<'_>,
     progress: ReplicaProgress<'_>,
 ) -> Vec<Result<Option<KeysHash>, EtcdError>> {
-    read_replicas(clients, space, progress, move |_, db| db.hash_keys(revision)).await
+    read_replicas(clients, space, progress, move |db| db.hash_keys(revision)).await
 }

@@ -1,4 +1,4 @@
-//! Gathers what `doctor` examines: two observations, the hosts' clocks, and snapshots. Nothing is changed.
+//! Gathers what `doctor` examines: two observations, the hosts' clocks, and a snapshot. Nothing is changed.
 
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -10,13 +10,11 @@ use crate::doctor::{self, ClockOffset, DoctorReport, Keys};
 use crate::erased::{CollectMap as _, join_all};
 use crate::etcd::SnapshotDb;
 use crate::execute::event::Event;
-use crate::health::cluster::is_cheap_to_hash;
 use crate::host::{Command, Host};
 use crate::observe::Purpose;
 use crate::plan::model::StepId;
 use crate::session::base::{Events, SessionError};
-use crate::session::observation::Snapshots;
-use crate::session::observation::{Live, Observer, PROBE_DEADLINE};
+use crate::session::observation::{LargeData, Live, Observer, PROBE_DEADLINE};
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::Toggle;
 use crate::units::{MemberName, Span, Timestamp};
@@ -48,19 +46,18 @@ pub(crate) async fn run_doctor(
     let window = started.elapsed();
     let clocks = clocks(&live).await;
     // These load the members, so they follow the sample.
-    let asks_for_hashes = observer.drift.compare_hashes == Toggle::On || is_cheap_to_hash(&after.inventory);
-    if asks_for_hashes {
-        after.compare_hashes(&observer.modules.knowledge).await;
+    match observer.drift.compare_hashes {
+        Toggle::On => after.compare_hashes(&observer.modules.knowledge).await,
+        Toggle::Off => observer.add_hashes(&mut after, LargeData::AsRecorded).await,
     }
     let keys = match from_backup {
         Some(keys) => Ok(keys),
         None => {
-            let which = if asks_for_hashes { Snapshots::One } else { Snapshots::All };
             let progress = |name: &MemberName, done, total| {
                 let what = format!("reading a snapshot of {name}");
                 events(Event::transfer(StepId(0), Some(name), what, done, Some(total), None));
             };
-            let found = observer.read_snapshots(&mut after, which, &progress, SnapshotDb::key_usage).await;
+            let found = observer.read_snapshot(&after, &progress, SnapshotDb::key_usage).await;
             found.map(|(name, usage)| Keys { source: format!("member {name}"), usage })
         }
     };

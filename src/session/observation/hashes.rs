@@ -1,13 +1,16 @@
 //! Adds the hashes of the members' data to an observation, without making their clients wait.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::Observer;
 use crate::erased::{CollectMap as _, Order as _};
-use crate::etcd::{BoltError, Client, HashKv, ReplicaProgress, SnapshotDb, SnapshotSpace, read_replicas};
+use crate::etcd::{
+    BoltError, Client, HashKv, ReplicaProgress, SnapshotDb, SnapshotSpace, hash_replicas, read_replicas,
+};
 use crate::facts::inventory::{Inventory, Observed};
 use crate::facts::survey::Survey;
 use crate::health::cluster::is_cheap_to_hash;
@@ -72,14 +75,6 @@ fn sources(inventory: &Inventory) -> Vec<(MemberName, MemberId)> {
     voters.into_iter().map(|(view, etcd)| (view.name.clone(), etcd.member_id)).collect()
 }
 
-/// Which members' snapshots to read.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(in crate::session) enum Snapshots {
-    One,
-    /// Their hashes are added to the observation, and recorded.
-    All,
-}
-
 impl Observer<'_> {
     /// Adds the hashes that the spec's `drift` block asks for.
     pub(in crate::session) async fn add_declared_hashes(&self, observation: &mut Observation, large: LargeData) {
@@ -104,7 +99,7 @@ impl Observer<'_> {
             (LargeData::WhenDue, None) if sources(inventory).len() < 2 || !self.can_record_comparison() => return,
             (LargeData::WhenDue | LargeData::Now, _) => {}
         }
-        let _ = self.read_snapshots(observation, Snapshots::All, &|_, _, _| (), |_| Ok(())).await;
+        self.compare_snapshots(observation).await;
     }
 
     fn can_record_comparison(&self) -> bool {
@@ -116,46 +111,43 @@ impl Observer<'_> {
         written.inspect_err(|error| tracing::debug!(%error, "cannot record the comparison")).is_ok()
     }
 
-    /// Returns what `read` finds in the snapshot of the first member, with that member's name.
-    pub(in crate::session) async fn read_snapshots<T: Send + 'static>(
-        &self,
-        observation: &mut Observation,
-        which: Snapshots,
-        progress: &(dyn Fn(&MemberName, Bytes, Bytes) + Send + Sync),
-        read: fn(&SnapshotDb) -> Result<T, BoltError>,
-    ) -> Result<(MemberName, T), String> {
+    /// Adds the hash of each member's snapshot to the observation, and records them.
+    async fn compare_snapshots(&self, observation: &mut Observation) {
         let Observation { inventory, clients, .. } = observation;
         let mut members = sources(inventory);
         members.retain(|(name, _)| clients.contains_key(name));
-        if which == Snapshots::One {
-            members.truncate(1);
-        }
         let facts = || members.iter().filter_map(|(name, _)| inventory.member(name)?.etcd.known());
         let size = facts().filter_map(|etcd| etcd.db_size).max().unwrap_or_default();
-        let hashed_at = if which == Snapshots::All { facts().filter_map(|etcd| etcd.revision).min() } else { None };
+        let revision = facts().filter_map(|etcd| etcd.revision).min().unwrap_or_default();
 
-        let dir = self.state.scratch_dir().unwrap_or_else(|_| std::env::temp_dir());
         let clients: Vec<&Client> = members.iter().map(|(name, _)| &clients[name]).collect();
-        let progress: ReplicaProgress<'_> = &|position, done, total| progress(&members[position].0, done, total);
-        let read_one = move |position, db: &SnapshotDb| {
-            let hash = hashed_at.map(|revision| db.hash_keys(revision)).transpose()?.flatten();
-            Ok((hash, if position == 0 { Some(read(db)?) } else { None }))
-        };
-        let space = SnapshotSpace { dir: &dir, size, reserved: Bytes(0) };
-        let results = read_replicas(&clients, space, progress, read_one).await;
+        let space = SnapshotSpace { dir: &self.snapshot_dir(), size, reserved: Bytes(0) };
+        let results = hash_replicas(&clients, revision, space, &|_, _, _| ()).await;
 
-        if which == Snapshots::All {
-            let hashes = results.iter().map(|result| result.as_ref().ok()?.0.map(HashKv::from));
-            let hashes = members.iter().map(|(_, id)| *id).zip(hashes).collect_map();
-            let comparison = Comparison { at: Timestamp::now(), hashes };
-            comparison.add_to(inventory);
-            self.record_comparison(&comparison);
-        }
-        let first = members.into_iter().zip(results).next();
-        match first {
-            Some(((name, _), Ok((_, Some(found))))) => Ok((name, found)),
-            Some((_, Err(error))) => Err(error.problem().observed),
-            _ => Err("no member serves a v3 database".to_owned()),
-        }
+        let hashes = results.into_iter().map(|result| result.ok()?.map(HashKv::from));
+        let hashes = members.iter().map(|(_, id)| *id).zip(hashes).collect_map();
+        let comparison = Comparison { at: Timestamp::now(), hashes };
+        comparison.add_to(inventory);
+        self.record_comparison(&comparison);
+    }
+
+    /// Returns what `read` finds in the snapshot of one member, with that member's name.
+    pub(in crate::session) async fn read_snapshot<T: Send + 'static>(
+        &self,
+        Observation { inventory, clients, .. }: &Observation,
+        progress: &(dyn Fn(&MemberName, Bytes, Bytes) + Send + Sync),
+        read: fn(&SnapshotDb) -> Result<T, BoltError>,
+    ) -> Result<(MemberName, T), String> {
+        let source = sources(inventory).into_iter().find_map(|(name, _)| Some((clients.get(&name)?, name)));
+        let (client, name) = source.ok_or("no member serves a v3 database")?;
+        let size = inventory.member(&name).and_then(|view| view.etcd.known()?.db_size).unwrap_or_default();
+        let space = SnapshotSpace { dir: &self.snapshot_dir(), size, reserved: Bytes(0) };
+        let progress: ReplicaProgress<'_> = &|_, done, total| progress(&name, done, total);
+        let found = read_replicas(&[client], space, progress, read).await.remove(0);
+        Ok((name, found.map_err(|error| error.problem().observed)?))
+    }
+
+    fn snapshot_dir(&self) -> PathBuf {
+        self.state.scratch_dir().unwrap_or_else(|_| std::env::temp_dir())
     }
 }

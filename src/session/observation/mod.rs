@@ -14,6 +14,6 @@ mod timers;
 
 pub(super) use connect::{Hosts, clock_of};
 pub(super) use connector::NeedsFiles;
-pub(super) use hashes::{LargeData, Snapshots};
+pub(super) use hashes::LargeData;
 pub(super) use observe::{FromHistory, Live, OpenNeighbor, PROBE_DEADLINE, Scope, run_on_hosts};
 pub(super) use observer::{Existence, Observer};
