@@ -1,4 +1,4 @@
-# Like alerts-test.yaml, for the alerts that take a week. Evaluating every minute of it would be slow.
+# Like alerts-test.yaml, for the alerts that take days. Evaluating every minute of it would be slow.
 rule_files:
   - ../../examples/drift/alerts.yaml
 
@@ -40,3 +40,26 @@ tests:
             exp_annotations:
               summary: maintenance of etcd cluster prod has been paused for a week
               description: "Run quorate status to see who paused it, and why."
+
+  - name: a backup without a schedule fires after two days
+    interval: 5m
+    input_series:
+      - series: quorate_backup_newest_seconds{cluster="manual"}
+        values: "0x600"
+      - series: quorate_backup_newest_seconds{cluster="well"}
+        values: "0+300x600"
+      # This one has paged already.
+      - series: quorate_backup_newest_seconds{cluster="scheduled"}
+        values: "0x600"
+      - series: quorate_drift_finding{cluster="scheduled",check="backup-recent",severity="warning",member=""}
+        values: "1x600"
+    alert_rule_test:
+      - eval_time: 48h
+        alertname: QuorateBackupOld
+      - eval_time: 49h
+        alertname: QuorateBackupOld
+        exp_alerts:
+          - exp_labels: { cluster: manual, severity: warning }
+            exp_annotations:
+              summary: the newest backup of etcd cluster manual is 2d 1h 0m 0s old
+              description: "Schedule quorate backup. If another tool backs up the cluster, remove this rule."

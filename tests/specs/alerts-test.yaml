@@ -40,7 +40,7 @@ tests:
       - eval_time: 91m
         alertname: QuorateLooksStopped
         exp_alerts:
-          - exp_labels: { cluster: left, severity: warning }
+          - exp_labels: { cluster: left, severity: critical }
             exp_annotations:
               summary: etcd cluster left has not been checked for 1h 1m 0s
               description: "The timer, job or service that runs quorate drift has stopped, or its spec is invalid. Run quorate drift on the controller."
@@ -56,7 +56,7 @@ tests:
       - eval_time: 91m
         alertname: QuorateLooksStopped
         exp_alerts:
-          - exp_labels: { cluster: ended, severity: warning }
+          - exp_labels: { cluster: ended, severity: critical }
             exp_annotations:
               summary: etcd cluster ended has not been checked for 1h 1m 0s
               description: "The timer, job or service that runs quorate drift has stopped, or its spec is invalid. Run quorate drift on the controller."
@@ -100,13 +100,16 @@ tests:
       - eval_time: 120m
         alertname: QuorateDrift
 
-  - name: a critical finding fires after five minutes, only for its own cluster
+  - name: a critical finding fires once a second check has confirmed it, only for its own cluster
     interval: 1m
     input_series:
       - series: quorate_drift_run_under_way{cluster="prod"}
         values: "0x30"
       - series: quorate_drift_finding{cluster="prod",check="member-running",severity="critical",member="m3"}
-        values: "1x8 _x20"
+        values: "1x23 _x20"
+      # One check of the timer has met a restart.
+      - series: quorate_drift_finding{cluster="blinked",check="member-running",severity="critical",member="m1"}
+        values: "_x3 1x16 stale"
       - series: quorate_drift_finding_muted{cluster="busy",check="member-running",severity="critical",member="m1"}
         values: "1x30"
       - series: quorate_drift_finding{cluster="busy",check="member-running",severity="critical",member="m1"}
@@ -118,9 +121,9 @@ tests:
       - series: quorate_drift_finding{cluster="well",check="member-running",severity="critical",member="m1"}
         values: "0x30"
     alert_rule_test:
-      - eval_time: 4m
+      - eval_time: 19m
         alertname: QuorateDriftCritical
-      - eval_time: 5m
+      - eval_time: 20m
         alertname: QuorateDriftCritical
         exp_alerts:
           - exp_labels: { cluster: prod, check: member-running, member: m3, severity: critical }
@@ -128,7 +131,7 @@ tests:
               summary: member-running in etcd cluster prod m3
               description: Run quorate explain member-running for the cause and the fix.
       # No longer found.
-      - eval_time: 20m
+      - eval_time: 30m
         alertname: QuorateDriftCritical
 
   - name: a finding is suppressed while a run explains it, and fires if it remains afterward
@@ -146,9 +149,9 @@ tests:
       - series: quorate_drift_finding_muted{cluster="prod",check="member-running",severity="critical",member="m1"}
         values: "1x160"
     alert_rule_test:
-      - eval_time: 27m
+      - eval_time: 42m
         alertname: QuorateDriftCritical
-      - eval_time: 28m
+      - eval_time: 43m
         alertname: QuorateDriftCritical
         exp_alerts:
           - exp_labels: { cluster: prod, check: member-running, member: m3, severity: critical }
@@ -172,8 +175,13 @@ tests:
         values: "0x100"
       - series: quorate_drift_finding{cluster="prod",check="unit-enabled",severity="warning",member="m2"}
         values: "2x100"
-      - series: quorate_drift_finding{cluster="prod",check="backup-recent",severity="warning",member=""}
+      - series: quorate_drift_finding{cluster="prod",check="one-version",severity="warning",member=""}
         values: "1x50 0x50"
+      # These have their own alerts.
+      - series: quorate_drift_finding{cluster="prod",check="backup-recent",severity="warning",member=""}
+        values: "1x100"
+      - series: quorate_drift_finding{cluster="prod",check="log-current",severity="warning",member=""}
+        values: "1x100"
       - series: quorate_drift_finding{cluster="prod",check="member-running",severity="critical",member="m3"}
         values: "1x100"
     alert_rule_test:
@@ -221,6 +229,53 @@ tests:
             exp_annotations:
               summary: /etc/etcd/m3.crt of m3 in cluster prod has expired
               description: "Renew the certificate. It is rejected once it expires."
+
+  - name: stopped backups and a stopped recorder page, but not a recorder that one check has met during its restart
+    interval: 1m
+    input_series:
+      - series: quorate_drift_finding{cluster="prod",check="backup-recent",severity="warning",member=""}
+        values: "1x30"
+      - series: quorate_drift_finding{cluster="logged",check="log-current",severity="warning",member=""}
+        values: "1x30"
+      - series: quorate_drift_finding{cluster="blinked",check="log-current",severity="warning",member=""}
+        values: "1x16 stale"
+    alert_rule_test:
+      - eval_time: 19m
+        alertname: QuorateBackupsStopped
+      - eval_time: 20m
+        alertname: QuorateBackupsStopped
+        exp_alerts:
+          - exp_labels: { cluster: prod, check: backup-recent, severity: critical }
+            exp_annotations:
+              summary: the scheduled backups of etcd cluster prod have stopped
+              description: "Run quorate backup, and read the log of the service or job that should have."
+      - eval_time: 19m
+        alertname: QuorateRecorderStopped
+      - eval_time: 20m
+        alertname: QuorateRecorderStopped
+        exp_alerts:
+          - exp_labels: { cluster: logged, check: log-current, severity: critical }
+            exp_annotations:
+              summary: the change log of etcd cluster logged has stopped, or its store cannot be read
+              description: "Read the log of the service that runs quorate backup -follow."
+
+  - name: fires if there has never been a check
+    interval: 1m
+    input_series:
+      - series: quorate_drift_looked_at_seconds{cluster="late"}
+        values: "_x70 4200"
+    alert_rule_test:
+      - eval_time: 59m
+        alertname: QuorateMetricsMissing
+      - eval_time: 60m
+        alertname: QuorateMetricsMissing
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: Prometheus has no drift check of any etcd cluster
+              description: "Check that Prometheus scrapes Quorate's service, or the node exporter that reads its file."
+      - eval_time: 71m
+        alertname: QuorateMetricsMissing
 
   - name: blocked maintenance fires after a quarter of an hour
     interval: 1m

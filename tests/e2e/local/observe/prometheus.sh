@@ -35,16 +35,21 @@ s/for: 30m/for: 31m/
 s/> 3600/>= 3600/
 s/> 3600/> 3660/
 s/looked_at_seconds\[/looked_at_seconds{cluster="watched"}[/
-s/for: 5m/for: 4m/
-s/for: 5m/for: 6m/
+s/for: 20m/for: 19m/
+s/for: 20m/for: 21m/
+s/backup-recent|log-current/backup-recent/
+s/backup-recent|log-current/log-current/
+s/> 2 \* 86400/> 3 * 86400/
+/unless on (cluster) quorate_drift_finding{check/d
+s/absent_over_time(\(.*\)\[1d\])/\1/
 s/for: 1h/for: 59m/
 s/for: 1h/for: 61m/
 s/{severity="critical"} > 0 unless.*/{severity="critical"} > 0/
-s/{severity="warning"} > 0 unless.*/{severity="warning"} > 0/
+s/current"} > 0 unless.*/current"} > 0/
 /="critical"} > 0/s/unless/unless on (cluster)/
-/="warning"} > 0/s/unless/unless on (cluster)/
+/="warning",check/s/unless/unless on (cluster)/
 /="critical"} > 0/s/muted == 1/muted == 0/
-/="warning"} > 0/s/muted == 1/muted == 0/
+/="warning",check/s/muted == 1/muted == 0/
 s/blocked == 1/blocked >= 0/
 s/for: 15m/for: 16m/
 s/> 12 \*/>= 12 */
@@ -53,8 +58,8 @@ s/for: 8d/for: 7d/
 s/paused == 1/paused >= 0/
 s/for: 6h/for: 7h/
 s/{severity="critical"} > 0/{severity="critical"} >= 0/
-s/{severity="warning"} > 0/{severity="warning"} > 2/
-s/finding{severity="warning"} > 0/finding > 0/
+/="warning",check/s/> 0/> 2/
+s/finding{severity="warning",/finding{/
 s/finding{severity="critical"} > 0/finding > 0/
 s/< 14 \*/<= 14 */
 s/< 14 \*/< 13 */
