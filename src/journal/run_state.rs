@@ -35,6 +35,8 @@ pub(crate) struct StepState {
     /// The time spent in its operations and waits.
     pub took_ms: u64,
     pub availability: Option<Measured>,
+    /// The failed requests to each member.
+    pub failed_requests: BTreeMap<MemberName, u64>,
 }
 
 /// An operation that was begun. It is attempted again if the link or a suspension has cut it short.
@@ -122,7 +124,10 @@ impl RunState {
             }
             Entry::Availability { step: None, answers } => self.availability = Some(answers.clone()),
             Entry::Availability { step: Some(step), answers } => {
-                self.steps.entry(*step).or_default().availability = Some(answers.cluster.clone());
+                let state = self.steps.entry(*step).or_default();
+                state.availability = Some(answers.cluster.clone());
+                state.failed_requests =
+                    answers.members.iter().map(|(name, measured)| (name.clone(), measured.errors)).collect();
             }
             Entry::RunEnded { ending } => self.ending = Some(ending.clone()),
             Entry::StopRequested { .. }

@@ -67,9 +67,8 @@ pub use progress::reporter::{Clock, ProgressFormat, Reporter};
 pub use progress::summary::RunSummary;
 pub use records::history::{RunRecord, history_json, history_text, runs_json, runs_text};
 pub(crate) use records::maintenance::{
-    CleanReport, KeptBackup, Left, PruneReport, Verified, active_run_text, backup_list_text, backups_text,
-    clean_done_text, clean_text, prune_text, stale_lock_text, unlock_json, unlock_text, verified_json, verified_text,
-    warnings_text,
+    CleanReport, Left, PruneReport, Verified, active_run_text, backups_text, clean_done_text, clean_text, prune_text,
+    stale_lock_text, unlock_json, unlock_text, verified_json, verified_text, warnings_text,
 };
 pub use report::{ReportInput, ReportedBackup, report_html};
 pub use terminal::output::{Output, Terminal, TerminalKind};

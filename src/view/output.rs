@@ -23,8 +23,9 @@ use crate::view::explain::Explained;
 use crate::view::fleet::{ClusterOutcome, FleetCommand, Row};
 use crate::view::json::JSON_FORMAT;
 use crate::view::progress::summary::SummaryJson;
+use crate::view::records::backup_list::KeptBackup;
 use crate::view::records::history::RunRecord;
-use crate::view::records::maintenance::{CleanReport, KeptBackup, PruneReport, Verified};
+use crate::view::records::maintenance::{CleanReport, PruneReport, Verified};
 
 #[derive(Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

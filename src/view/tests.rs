@@ -10,6 +10,7 @@ use std::time::Duration;
 use console::measure_text_width;
 use insta::assert_snapshot;
 
+use super::records::backup_list::{KeptBackup, backup_list_text, verbose_backup_list_text};
 use crate::execute::event::{Event, MemberStrip};
 use crate::journal::Ending;
 use crate::plan::model::Plan;
@@ -506,7 +507,9 @@ fn backups_are_listed_verified_and_pruned() {
         kept_backup("20260102T000000Z-bb", None),
     ];
     let broken = ["/srv/prod/.quorate/backups/x/manifest.json: not a manifest".to_owned()];
-    assert_snapshot!(backup_list_text(&backups, &broken, Style::plain(100)));
+    let now = backups[0].backup.taken_at + Duration::from_secs(3 * 3600);
+    let verbose = verbose_backup_list_text(&backups, &broken, Style::plain(100));
+    assert_snapshot!(backup_list_text(&backups, &broken, now, Style::plain(80)) + "\n" + &verbose);
     let problem = Some("snapshot.db: damaged".to_owned());
     let verified = [
         Verified {

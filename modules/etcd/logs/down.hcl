@@ -240,3 +240,12 @@ log "peer-connection-made" {
   regex  = "established TCP streaming connection"
   what   = "A peer has reconnected."
 }
+
+log "leader-stops-last" {
+  in      = "3.4+"
+  class   = "expected"
+  moment  = "member-down"
+  regex   = "leadership transfer failed.*unhealthy cluster"
+  what    = "A stopping leader has no peer to transfer leadership to, as when all members stop for a restore."
+  sources = ["observed 3.5.37"]
+}

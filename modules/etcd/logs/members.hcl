@@ -6,7 +6,7 @@ log "removed-peer-calls" {
   in     = "all"
   class  = "expected"
   moment = "member-down"
-  regex  = "rejected (the )?stream from .*it was removed|reject(ed)? (Raft )?message from removed member"
+  regex  = "rejected (the )?stream from .*it was removed|(reject(ed)? (Raft )?|cannot process )message from removed member"
   what   = "A member that was just removed tries to reconnect, until it learns of its removal."
 }
 

@@ -46,7 +46,7 @@ pub(in crate::cli) struct ApplyArgs {
     /// Stop at this minor version, such as 3.4, instead of the declared version.
     #[arg(long, value_name = "MINOR", value_parser = parse_minor, conflicts_with = "plan_file")]
     until: Option<Minor>,
-    /// Rebuild this member from the others, in place or at its new address. Can be repeated.
+    /// Replace this member with a copy of the others, in place or at its new address. Can be repeated.
     #[arg(long, value_name = "NAME")]
     replace: Vec<MemberName>,
     /// Refuse to create the cluster, as would happen on all new hosts if the state were lost.

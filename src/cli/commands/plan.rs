@@ -38,7 +38,7 @@ pub(in crate::cli) struct PlanArgs {
     /// Stop at this minor version, such as 3.4, instead of the declared version.
     #[arg(long, value_name = "MINOR", value_parser = parse_minor)]
     until: Option<Minor>,
-    /// Rebuild this member from the others, in place or at its new address. Can be repeated.
+    /// Replace this member with a copy of the others, in place or at its new address. Can be repeated.
     #[arg(long, value_name = "NAME", conflicts_with = "rollback")]
     replace: Vec<MemberName>,
     /// Plan a new, empty cluster, although the store has backups of one with its name.

@@ -13,7 +13,7 @@ use crate::cli::source::parse_bump;
 use crate::session::recover::plan_recovery;
 use crate::units::MemberName;
 
-/// Rebuild a cluster that has lost its quorum from the member with the newest log.
+/// Recover a cluster that has lost its quorum, from the member with the newest log.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct RecoverArgs {
     /// Recover from this member, instead of the one with the newest log.
@@ -32,7 +32,7 @@ pub(in crate::cli) struct RecoverArgs {
 
 impl SpecCommand for RecoverArgs {
     const EXAMPLES: &[Example] = &[
-        example("quorate recover", "Rebuild the cluster from the member with the newest log."),
+        example("quorate recover", "Recover the cluster from the member with the newest log."),
         example("quorate recover -lost=m2 -lost=m3", "Recover although these members' hosts cannot be reached."),
     ];
     const DOES_WORK: bool = true;

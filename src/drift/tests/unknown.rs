@@ -40,7 +40,9 @@ fn no_check_disappears_with_its_source() {
         let text = drift_text(&drift, Style::plain(1000));
         assert_eq!(names(&drift), names(&whole.drift()), "{text}");
         assert!(drift.unknown().any(|result| result.check == unknown), "{unknown:?}: {text}");
-        assert!(text.split_once("  unknown  ").unwrap().1.contains(unknown.name()), "{text}");
+        // The checks of a member that a cause names are only counted.
+        let shown = text.split_once("  unknown  ").unwrap().1;
+        assert!(shown.contains(unknown.name()) || shown.contains(" checks, while m1 cannot be checked"), "{text}");
         assert!(!drift.is_clear() && !text.contains("no drift"), "{text}");
     }
 }

@@ -238,7 +238,7 @@ pub(super) fn moved_members(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> 
         _ => {
             let text = format!("give the hosts of {} their old addresses as well", names(&members));
             let risk =
-                "That rebuilds the cluster at the new addresses from the newest log. The last writes may be lost.";
+                "That recovers the cluster at the new addresses from the newest log. The last writes may be lost.";
             vec![
                 Cure::of([CureStep::on_hosts(HostAction::RestoreAddress, &members, text), CureStep::apply([])])
                     .when("to lose nothing"),

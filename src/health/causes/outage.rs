@@ -315,7 +315,7 @@ impl<'a> Outage<'a> {
             let which =
                 revision.map_or_else(|| "The last writes".to_owned(), |it| format!("Writes after revision {it}"));
             Cure::of(repairs(&stops).chain([CureStep::recover(lost.iter().copied())]))
-                .risk(format!("That rebuilds the cluster from the newest intact log. {which} may be lost."))
+                .risk(format!("That recovers the cluster from the newest intact log. {which} may be lost."))
         };
         match lost.len() {
             0 => cure,

@@ -38,7 +38,7 @@ fn cure_of_stale_voters(input: &DiagnosisInput<'_>, survey: &Survey<'_>, stale: 
     } else if survey.infer_quorum() == Some(true) {
         correct.risk("No write is lost, but writes may stop for some seconds at each restart.")
     } else if survey.members.iter().all(SurveyedMember::has_process) {
-        Cure::of([CureStep::recover([])]).risk("That rebuilds the cluster from the newest log.")
+        Cure::of([CureStep::recover([])]).risk("That recovers the cluster from the newest log.")
     } else {
         correct.when("once the cluster has a quorum again")
     }

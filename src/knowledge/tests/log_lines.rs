@@ -65,6 +65,16 @@ fn lines_from_planned_stops_and_old_options_are_expected() {
             "removed-peer-calls",
         ),
         (
+            "3.5.37",
+            r#"{"level":"warn","msg":"failed to process Raft message","error":"cannot process message from removed member"}"#,
+            "removed-peer-calls",
+        ),
+        (
+            "3.5.37",
+            r#"{"level":"warn","msg":"leadership transfer failed","error":"etcdserver: unhealthy cluster"}"#,
+            "leader-stops-last",
+        ),
+        (
             "3.4.23",
             "2026-12-27 00:57:10.140265 W | etcdmain: found invalid file/dir member.quorate-replaced-20261227T005702Z-7ac41dc0 under data dir /var/lib/etcd (Ignore this if you are upgrading etcd)",
             "data-moved-aside",

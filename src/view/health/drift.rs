@@ -9,7 +9,7 @@ use crate::drift::sweep::Checked;
 use crate::drift::{CheckResult, Drift, Finding, Outcome, Severity};
 use crate::health::causes::{Cause, CauseKind};
 use crate::units::escape::escape;
-use crate::units::{Fix, MemberName, Timestamp, group_pairs};
+use crate::units::{Fix, MemberName, Timestamp, group_pairs, listed};
 use crate::view::fleet::{self, Row};
 use crate::view::health::causes::write_causes;
 use crate::view::health::exposure;
@@ -121,9 +121,23 @@ pub(in crate::view) fn omitted_checks(drift: &Drift) -> Vec<(&'static str, Strin
         let names: Vec<&str> = ignored.into_iter().collect();
         ("ignored", format!("{} (ignored in the spec)", names.join(", ")))
     });
-    let unknown = by_reason(drift.unknown()).into_iter().map(|line| ("unknown", line));
+    let unknown = unknown_lines(drift).into_iter().map(|line| ("unknown", line));
     let skipped = by_reason(drift.checks.iter().filter(|result| !result.unknown));
     unknown.chain(ignored_line).chain(skipped.into_iter().map(|line| ("skipped", line))).collect()
+}
+
+/// A dead host leaves dozens of checks unknown, its own and the cluster's. Its cause says more than their names.
+fn unknown_lines(drift: &Drift) -> Vec<String> {
+    let at_fault: BTreeSet<&MemberName> = drift.causes.iter().flat_map(|cause| &cause.members).collect();
+    let unseen: BTreeSet<&MemberName> =
+        drift.unknown().filter_map(|result| result.member.as_ref()).filter(|name| at_fault.contains(name)).collect();
+    if unseen.is_empty() {
+        return by_reason(drift.unknown());
+    }
+    let (explained, others): (Vec<_>, Vec<_>) =
+        drift.unknown().partition(|result| result.member.as_ref().is_none_or(|name| unseen.contains(name)));
+    let summary = format!("{}, while {} cannot be checked", count(explained.len(), "check"), listed(unseen));
+    std::iter::once(summary).chain(by_reason(others.into_iter())).collect()
 }
 
 /// Returns a line for each reason why checks were not made. Members that lack the same checks for it share the line.

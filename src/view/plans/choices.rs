@@ -11,6 +11,8 @@ use crate::view::terminal::words::grouped;
 
 const LABEL: usize = 8;
 
+type WriteChoice = fn(&mut Page, &str, &Choices, &dyn Fn(&[&str]) -> Again);
+
 /// Renders the options with a command for each. `again` adds the flags that the current command was given.
 pub fn choices_text(choices: &Choices, again: &dyn Fn(&[&str]) -> Again, style: Style) -> String {
     let mut page = Page::new(style);
@@ -21,26 +23,28 @@ pub fn choices_text(choices: &Choices, again: &dyn Fn(&[&str]) -> Again, style: 
     page.row(2, &[cell(Tone::Faint, "rule", LABEL)], Tone::Faint, &choices.no_swap);
     page.row(2, &[cell(Tone::Faint, "source", LABEL)], Tone::Faint, &choices.source);
     let choice = match choices.declare {
-        Some(_) => "Only the last one keeps all writes.",
+        Some(_) => "Only the first one keeps all writes.",
         None => "Each of them loses writes.",
     };
     page.text(2, Tone::Plain, &format!("Choose how to roll back to {to}. {choice}"));
-    page.blank();
-    write_points(&mut page, choices, again);
-    page.blank();
-    write_restore(&mut page, choices, again);
-    write_downgrade(&mut page, choices, again);
-    page.blank();
+    let order: [WriteChoice; 3] = match choices.declare {
+        Some(_) => [write_downgrade, write_points, write_restore],
+        None => [write_points, write_restore, write_downgrade],
+    };
+    for (write, number) in order.into_iter().zip(["1", "2", "3"]) {
+        page.paragraph_break();
+        write(&mut page, number, choices, again);
+    }
+    page.paragraph_break();
     page.text(0, Tone::Strong, "Nothing was changed.");
     page.finish()
 }
 
-fn write_downgrade(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -> Again) {
+fn write_downgrade(page: &mut Page, number: &str, choices: &Choices, again: &dyn Fn(&[&str]) -> Again) {
     let Some(how) = &choices.downgrade else { return };
-    page.blank();
     match &choices.declare {
         Some(version) => {
-            head(page, "3", Tone::Good, "downgrade one member at a time");
+            head(page, number, Tone::Good, "downgrade one member at a time");
             row(page, "loses", "nothing");
             row(page, "stops", "one member at a time");
             row(page, "how", how);
@@ -48,7 +52,7 @@ fn write_downgrade(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -
             row(page, "run", fix!("declare version = \"{version}\" in the spec, then: ", command.invocation()));
         }
         None => {
-            head(page, "3", Tone::Faint, "downgrade: not supported by this version of quorate");
+            head(page, number, Tone::Faint, "downgrade: not supported by this version of quorate");
             row(page, "how", how);
             row(page, "loses", "nothing");
         }
@@ -63,11 +67,11 @@ fn row(page: &mut Page, label: &str, text: impl Into<Fix>) {
     page.hint(6, cell(Tone::Faint, label, LABEL), text);
 }
 
-fn write_points(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -> Again) {
+fn write_points(page: &mut Page, number: &str, choices: &Choices, again: &dyn Fn(&[&str]) -> Again) {
     let command = again(&["rollback", "-points", &format!("-to={}", choices.to)]);
     match &choices.points {
         Ok(set) => {
-            head(page, "1", Tone::Good, "restore the rollback points of all members together");
+            head(page, number, Tone::Good, "restore the rollback points of all members together");
             row(page, "loses", lost(set));
             row(page, "stops", "all members at once, for a few seconds");
             row(page, "keeps", "the current data, moved aside on each host");
@@ -78,7 +82,7 @@ fn write_points(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -> A
             row(page, "run", command.invocation());
         }
         Err(why) => {
-            head(page, "1", Tone::Faint, "restore the rollback points: not possible");
+            head(page, number, Tone::Faint, "restore the rollback points: not possible");
             for reason in why {
                 row(page, "missing", reason);
             }
@@ -94,10 +98,10 @@ fn lost(set: &PointSet) -> String {
     }
 }
 
-fn write_restore(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -> Again) {
+fn write_restore(page: &mut Page, number: &str, choices: &Choices, again: &dyn Fn(&[&str]) -> Again) {
     match &choices.restore {
         Some(backup) => {
-            head(page, "2", Tone::Good, &format!("restore the last backup of {}", choices.to.minor()));
+            head(page, number, Tone::Good, &format!("restore the last backup of {}", choices.to.minor()));
             let revision = backup.revision.map(|at| format!(", revision {}", grouped(at.0))).unwrap_or_default();
             row(page, "loses", format!("every write since {}{revision}", backup.taken_at));
             row(page, "stops", "all members at once, for a few seconds; the cluster gets a new ID");
@@ -112,7 +116,7 @@ fn write_restore(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -> 
             );
         }
         None => {
-            head(page, "2", Tone::Faint, "restore a backup: the state has no backup from before the upgrade");
+            head(page, number, Tone::Faint, "restore a backup: the state has no backup from before the upgrade");
         }
     }
 }

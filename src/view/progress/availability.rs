@@ -1,9 +1,11 @@
 //! Describes availability and elapsed time during a run.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::execute::event::MemberStrip;
 use crate::execute::interfaces::availability::{Answers, Measured, Strip};
+use crate::journal::RunState;
 use crate::plan::model::{Plan, StepId};
 use crate::session::frontend::Completed;
 use crate::spec::model::Probe;
@@ -31,13 +33,32 @@ fn noun(probe: Probe) -> &'static str {
 
 /// `1,204 reads through 3 members, 41 failed (m1 12, m2 14, m3 15); p50 2 ms, p99 14 ms`.
 pub(in crate::view) fn answers_sentence(answers: &Answers) -> String {
+    sentence(answers, &BTreeMap::new())
+}
+
+/// The same for a whole run. A member is down on purpose during its own turn, so its failures there do not count.
+pub(in crate::view) fn run_sentence(run: &RunState, answers: &Answers) -> String {
+    let mut intended: BTreeMap<&MemberName, u64> = BTreeMap::new();
+    for step in run.plan.steps().filter(|step| run.has_done(step.id)) {
+        let Some(member) = step.action.subject() else { continue };
+        *intended.entry(member).or_default() += run.step(step.id).failed_requests.get(member).unwrap_or(&0);
+    }
+    sentence(answers, &intended)
+}
+
+fn sentence(answers: &Answers, intended: &BTreeMap<&MemberName, u64>) -> String {
     let Answers { probe, cluster, members, .. } = answers;
     let through = count(members.len(), "member");
-    let failed = members.iter().filter(|(_, measured)| measured.errors > 0);
-    let each: Vec<String> = failed.map(|(name, measured)| format!("{name} {}", grouped(measured.errors))).collect();
-    let failures = match cluster.errors {
-        0 => "none failed".to_owned(),
-        errors => format!("{} failed ({})", grouped(errors), each.join(", ")),
+    let failed = members.iter().filter_map(|(name, measured)| {
+        let errors = measured.errors.saturating_sub(*intended.get(name).unwrap_or(&0));
+        (errors > 0).then_some((name, errors))
+    });
+    let failed: Vec<(&MemberName, u64)> = failed.collect();
+    let each: Vec<String> = failed.iter().map(|(name, errors)| format!("{name} {}", grouped(*errors))).collect();
+    let except = if intended.values().any(|errors| *errors > 0) { " outside a member's own turn" } else { "" };
+    let failures = match failed.iter().map(|(_, errors)| errors).sum() {
+        0 => format!("none failed{except}"),
+        errors => format!("{} failed{except} ({})", grouped(errors), each.join(", ")),
     };
     let latency = latency(cluster).map(|latency| format!("; {latency}")).unwrap_or_default();
     let unknown = match answers.strip.as_ref().map_or(0, Strip::unknown_ms) {
@@ -166,8 +187,6 @@ pub(super) fn member_line(name: &str, state: &MemberLabel, probe: Option<&Member
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
     use super::*;
     use crate::plan::testing::name;
     use crate::view::terminal::page::Color;
@@ -201,6 +220,14 @@ mod tests {
             answers_sentence(&answers(&[("m1", 0)], 131)),
             "40 reads through 1 member, none failed; p50 2 ms, p99 14 ms"
         );
+    }
+
+    #[test]
+    fn failures_during_a_member_s_own_turn_are_not_counted() {
+        let measured = answers(&[("m1", 9), ("m2", 12)], 131);
+        let text = |of_m2| sentence(&measured, &[(&name("m1"), 9), (&name("m2"), of_m2)].into());
+        assert!(text(12).contains("members, none failed outside a member's own turn; p50"), "{}", text(12));
+        assert!(text(10).contains("members, 2 failed outside a member's own turn (m2 2); p50"), "{}", text(10));
     }
 
     #[test]

@@ -7,7 +7,7 @@ use crate::plan::model::{Action, ClusterOp, Command, Kind, Plan, StepId, accept_
 use crate::plan::rules::PlanRule;
 use crate::units::{Fix, MemberName, Version, fix, listed, mention, quorate};
 use crate::view::plans::phrases::joined;
-use crate::view::progress::availability::{answers_sentence, stall_sentence};
+use crate::view::progress::availability::{run_sentence, stall_sentence};
 use crate::view::progress::drill::DrillFigures;
 use crate::view::progress::logs;
 use crate::view::progress::summary::{RunSummary, StepSummary};
@@ -103,6 +103,32 @@ fn left_on_newer_minor(plan: &Plan) -> Vec<MemberName> {
     newer.map(|(name, _)| name.clone()).filter(|name| !has_step(name)).collect()
 }
 
+/// Returns the declared members that a recovery cannot bring back, because their hosts are unreachable.
+fn left_out_of_recovery(plan: &Plan) -> Vec<&MemberName> {
+    if !plan.kind.recovers() || plan.moves_back().is_some() {
+        return Vec::new();
+    }
+    // Without a survivor, an earlier run has restored quorum, and the members are those that the plan has found.
+    let stays = |name: &MemberName| match plan.survivor() {
+        Some(survivor) => survivor == name,
+        None => plan.basis.member_list.iter().any(|listed| listed.name == name.as_str()),
+    };
+    let declared = plan.declared.members.iter().map(|member| &member.name);
+    declared.filter(|name| !stays(name) && !plan.adds(name)).collect()
+}
+
+/// `, after replacing m2 and adding m4`.
+fn changed_members(plan: &Plan) -> String {
+    let names = || plan.declared.members.iter().chain(&plan.declared.absent).map(|member| &member.name);
+    let changes = [("replacing", true, true), ("adding", false, true), ("removing", true, false)];
+    let changes = changes.into_iter().filter_map(|(verb, removes, adds)| {
+        let members: Vec<_> = names().filter(|name| plan.removes(name) == removes && plan.adds(name) == adds).collect();
+        (!members.is_empty()).then(|| format!("{verb} {}", listed(members)))
+    });
+    let changes: Vec<String> = changes.collect();
+    if changes.is_empty() { String::new() } else { format!(", after {}", listed(changes)) }
+}
+
 pub(in crate::view) fn row(page: &mut Page, label: &str, text: impl Into<Fix>) {
     page.hint(2, cell(Tone::Faint, label, LABEL), text);
 }
@@ -138,6 +164,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 Kind::Destroy => "is destroyed".to_owned(),
                 Kind::Create => format!("is created at {to}"),
                 Kind::Start => "is started".to_owned(),
+                Kind::Reconfigure if plan.changes_options_alone() => format!("is at {to}, with its new options"),
                 Kind::Upgrade | Kind::Reconfigure | Kind::Downgrade | Kind::NothingToDo => format!("is at {to}"),
                 Kind::Backup => "is backed up".to_owned(),
                 Kind::Urls => "has its new URLs".to_owned(),
@@ -158,8 +185,14 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 Kind::Recover if plan.moves_back().is_some() => {
                     "has the data back in place, but no quorum yet".to_owned()
                 }
-                Kind::Recover => "has quorum again".to_owned(),
-                Kind::Membership => "has the declared members".to_owned(),
+                Kind::Recover => match left_out_of_recovery(plan).len() {
+                    0 => "has quorum again".to_owned(),
+                    missing => {
+                        let declared = plan.declared.members.len();
+                        format!("has quorum again, with only {} of {declared} members", declared - missing)
+                    }
+                },
+                Kind::Membership => format!("has the declared members{}", changed_members(plan)),
             };
             (Tone::Good, format!("Done in {took}: cluster {cluster} {what}."))
         }
@@ -331,7 +364,16 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
         Some(Ending::Succeeded) => {
             let apply = || summary.again.as_command("apply").invocation();
             let not_back = left_on_newer_minor(plan);
+            let left_out = left_out_of_recovery(plan);
             match still_declared(plan) {
+                _ if !left_out.is_empty() => {
+                    let missing = listed(&left_out);
+                    row(
+                        page,
+                        "continue",
+                        fix!("give {missing} a new `address` or set state = \"absent\", and run ", apply()),
+                    );
+                }
                 _ if !not_back.is_empty() => {
                     let rollback = summary.again.as_command("rollback").invocation();
                     let left = listed(not_back.iter().map(MemberName::as_str).collect::<Vec<_>>());
@@ -395,7 +437,7 @@ pub(in crate::view) fn write_availability(page: &mut Page, summary: &RunSummary)
         }
         return;
     };
-    row(page, "clients", answers_sentence(answers));
+    row(page, "clients", run_sentence(&summary.run, answers));
     if let Some(stall) = stall_sentence(summary, answers) {
         row(page, "", &stall);
     }

@@ -1,10 +1,10 @@
-//! The output of the commands that manage the state: listing, pruning, verifying and exporting backups, unlocking, and cleaning.
+//! The output of the commands that manage the state: pruning, verifying and exporting backups, unlocking, and cleaning.
 
 use serde::Serialize;
 use serde_json::Value;
 
+use super::backup_list::KeptBackup;
 use crate::backup::log::LogCheck;
-use crate::session::change_log::LogListing;
 use crate::session::{BackupSummary, Exported};
 use crate::state::{Holder, LockSeen};
 use crate::units::escape::escape;
@@ -13,39 +13,7 @@ use crate::view::output::{LockState, Output};
 use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::{checks, count, format_duration, grouped};
 
-const LABEL: usize = 9;
-
-/// A stored backup.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct KeptBackup {
-    #[serde(flatten)]
-    pub backup: BackupSummary,
-    /// The reason to keep it regardless of the retention policy, if any.
-    pub needed: Option<String>,
-}
-
-pub fn backup_list_text(backups: &[KeptBackup], broken: &[String], style: Style) -> String {
-    let mut page = Page::new(style);
-    for kept in backups {
-        write_backup(&mut page, &kept.backup);
-        if let Some(why) = &kept.needed {
-            page.row(2, &[cell(Tone::Faint, "kept", LABEL)], Tone::Plain, why);
-        }
-        page.blank();
-    }
-    for why in broken {
-        page.row(0, &[cell(Tone::Bad, "invalid:", 11)], Tone::Plain, &one_line(why));
-    }
-    page.text(0, Tone::Strong, &format!("{}.", count(backups.len(), "backup")));
-    page.finish()
-}
-
-pub(crate) fn backups_and_logs_json(backups: &[KeptBackup], broken: &[String], logs: &LogListing) -> Value {
-    let LogListing { ranges, damage } = logs;
-    let broken = broken.iter().map(|why| one_line(why)).collect();
-    Output::Backups { count: backups.len(), backups, broken, ranges, damage }.to_value()
-}
+pub(super) const LABEL: usize = 9;
 
 /// The result of verifying a backup.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
@@ -308,7 +276,7 @@ pub fn backups_text(backups: &[BackupSummary], style: Style) -> String {
     page.finish()
 }
 
-fn write_backup(page: &mut Page, backup: &BackupSummary) {
+pub(super) fn write_backup(page: &mut Page, backup: &BackupSummary) {
     page.text(0, Tone::Strong, &format!("Backup {} of cluster {}", backup.id, backup.cluster));
     let revision = backup.revision.map(|at| format!(", revision {}", grouped(at.0))).unwrap_or_default();
     let taken =

@@ -1,5 +1,6 @@
 //! Stored runs, backups and locks.
 
+pub(crate) mod backup_list;
 pub(crate) mod change_log;
 pub(crate) mod clusters;
 pub(crate) mod history;

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::execute::interfaces::availability::{Mark, Measured, Strip};
-use crate::view::progress::availability::{answers_sentence, stall_sentence};
+use crate::view::progress::availability::{run_sentence, stall_sentence};
 use crate::view::progress::summary::RunSummary;
 use crate::view::terminal::words::{grouped, milliseconds};
 
@@ -29,7 +29,7 @@ pub fn availability(summary: &RunSummary, took_ms: u64) -> Value {
     let key = Mark::ALL.into_iter().filter(|mark| *mark != Mark::NotAsked);
     let key = key.map(legend).map(|(kind, text)| json!({ "kind": kind, "text": text }));
     json!({
-        "text": answers_sentence(answers),
+        "text": run_sentence(&summary.run, answers),
         "stall": stall_sentence(summary, answers),
         "lanes": strips,
         "key": key.collect::<Vec<_>>(),

@@ -34,9 +34,11 @@ use crate::session::{BackupAccess, BackupFor, BackupStore, LockFor, Observer};
 use crate::units::Timestamp;
 use crate::view::fleet::{ClusterOutcome, FleetCommand, Row, cluster_heading};
 use crate::view::output::Output;
+use crate::view::records::backup_list::{
+    KeptBackup, backup_list_text, backups_and_logs_json, verbose_backup_list_text,
+};
 use crate::view::records::change_log::log_listing_text;
-use crate::view::records::maintenance::backups_and_logs_json;
-use crate::view::{KeptBackup, PruneReport, backup_list_text, backups_text, json_line, prune_text, unexpected_text};
+use crate::view::{PruneReport, backups_text, json_line, prune_text, unexpected_text};
 
 /// Take and verify a backup, or manage existing backups.
 #[derive(Debug, Args)]
@@ -90,6 +92,9 @@ impl Command for BackupArgs {
 /// List stored backups, and the ranges that the change log can restore.
 #[derive(Debug, Args)]
 struct ListArgs {
+    /// Also show each backup's source, revision, path and checks.
+    #[arg(long)]
+    verbose: bool,
     #[command(flatten)]
     common: CommonOptions,
     #[command(flatten)]
@@ -97,6 +102,7 @@ struct ListArgs {
 }
 
 impl SpecCommand for ListArgs {
+    const IS_OFFLINE: bool = true;
     const EXAMPLES: &[Example] = &[example("quorate backup list", "List the stored backups, and why each is kept.")];
 
     fn run(&self, context: &Context) -> Result<Exit, Failure> {
@@ -121,7 +127,13 @@ impl SpecCommand for ListArgs {
         let broken: Vec<String> = broken.into_iter().map(|one| one.why).collect();
         screen.print(
             || backups_and_logs_json(&listed, &broken, &logs),
-            |style| backup_list_text(&listed, &broken, style) + &log_listing_text(&logs, style),
+            |style| {
+                let backups = match self.verbose {
+                    true => verbose_backup_list_text(&listed, &broken, style),
+                    false => backup_list_text(&listed, &broken, Timestamp::now(), style),
+                };
+                backups + &log_listing_text(&logs, style)
+            },
         );
         Ok(Exit::Success)
     }

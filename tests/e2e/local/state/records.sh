@@ -25,7 +25,7 @@ backups_are_kept_and_pruned() {
   assert_eq "$(json "$WORK/OUT" ".backups[] | select(.id == \"$upgrade\") | .needed")" \
     "needed to roll back the last run that changed the cluster" "the reason for keeping it"
   q 0 backup list
-  assert_contains "$OUT" "kept needed to roll back the last run"
+  assert_contains "$OUT" "needed to roll back the last run"
   q 0 backup prune -dry-run
   assert_contains "$OUT" "Nothing to prune."
   sed -i 's/^    keep = 2/    keep = 1/' "$SPEC/cluster.hcl"
