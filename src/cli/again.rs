@@ -114,7 +114,7 @@ pub fn in_failure(context: &Context, failure: Failure) -> Failure {
 /// Returns the sensitive variables, if the spec can be read. Prints no diagnostics.
 pub fn sensitive(context: &Context) -> Option<Vec<String>> {
     let cluster = context.cluster.as_deref().filter(|name| !is_glob(name));
-    Some(Records::open(&context.dir, &specs::inputs(context).ok()?, cluster).ok()?.sensitive)
+    Some(Records::open(&context.dir, &specs::offline_inputs(context).ok()?, cluster).ok()?.sensitive)
 }
 
 #[cfg(test)]

@@ -35,6 +35,8 @@ pub(super) trait Command {
 pub(super) trait SpecCommand {
     const EXAMPLES: &[Example];
     const DOES_WORK: bool = false;
+    /// Whether it usually connects to neither the hosts nor etcd.
+    const IS_OFFLINE: bool = false;
 
     fn run(&self, context: &Context) -> Result<Exit, Failure>;
 
@@ -48,7 +50,8 @@ impl<T: SpecCommand> Command for T {
     const DOES_WORK: bool = <T as SpecCommand>::DOES_WORK;
 
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
-        invocation.on_spec(|context| SpecCommand::run(self, context))
+        let run = |context: &Context| SpecCommand::run(self, context);
+        if T::IS_OFFLINE { invocation.on_records(run) } else { invocation.on_spec(run) }
     }
 
     fn candidates(&self, line: &PartialLine) -> Option<Vec<String>> {
@@ -130,12 +133,18 @@ impl Invocation {
         command(&context).map_err(|failure| again::in_failure(&context, failure))
     }
 
-    /// Like [`Self::on_spec`], but skips the prompts if the default state directory exists, because its runs can be
+    /// Like [`Self::on_spec`], but does not ask for the secrets that only a connection needs.
+    fn on_records(&self, command: impl FnOnce(&Context) -> Result<Exit, Failure>) -> Result<Exit, Failure> {
+        let context = values::prompt_for_offline(self.context()?)?;
+        command(&context).map_err(|failure| again::in_failure(&context, failure))
+    }
+
+    /// Like [`Self::on_records`], but skips the prompts if the default state directory exists, because its runs can be
     /// shown without the values.
     pub(super) fn on_runs(&self, command: impl FnOnce(&Context) -> Result<Exit, Failure>) -> Result<Exit, Failure> {
         let mut context = self.context()?;
         if !State::is_local_in(&default_state_dir(&context.dir)) {
-            context = values::prompt_for_unset(context)?;
+            context = values::prompt_for_offline(context)?;
         }
         command(&context).map_err(|failure| again::in_failure(&context, failure))
     }

@@ -65,7 +65,7 @@ fn records(
     context: &Context,
     open: impl FnOnce(&Path, &Inputs, Option<&str>) -> Result<Records, SessionError>,
 ) -> Result<Records, Failure> {
-    let inputs = specs::inputs(context)?;
+    let inputs = specs::offline_inputs(context)?;
     let records = open(&context.dir, &inputs, context.cluster.as_deref()).map_err(|error| failure(error, context))?;
     warn(context, &records.warnings);
     Ok(records)

@@ -105,6 +105,11 @@ pub fn inputs(context: &Context) -> Result<Inputs, Failure> {
     inputs_of(&context.inputs, context.environment.clone())
 }
 
+/// The same for a command that connects to neither the hosts nor etcd.
+pub(super) fn offline_inputs(context: &Context) -> Result<Inputs, Failure> {
+    Ok(Inputs { is_offline: true, ..inputs(context)? })
+}
+
 /// Returns the etcd options that `settings` is validated against.
 fn options() -> Vec<OptionName> {
     let takes = |kind: &str| match kind {

@@ -25,9 +25,20 @@ pub fn prompt_for_unset(mut context: Context) -> Result<Context, Failure> {
         out.write(&crate::view::variable_text(&variable.name, &description, context.screen.style()));
         let answer = if variable.is_sensitive { read_hidden_answer() } else { read_answer() };
         let Some(answer) = answer else { break };
+        // The command may not need this secret.
+        if variable.is_sensitive && answer.is_empty() {
+            continue;
+        }
         context.inputs.push(VariableInput::Value(format!("{}={answer}", variable.name)));
     }
     Ok(context)
+}
+
+/// The same for a command that connects to nothing, unless the spec lacks only the secrets for connecting.
+pub(super) fn prompt_for_offline(context: Context) -> Result<Context, Failure> {
+    let is_needless = approve::why_cannot_prompt(&context.screen).is_some()
+        || crate::spec::load(&context.dir, &specs::offline_inputs(&context)?).is_ok();
+    if is_needless { Ok(context) } else { prompt_for_unset(context) }
 }
 
 pub(super) fn prompt_for_sudo(parsed: &super::args::Parsed, screen: &super::screen::Screen) -> Result<(), Failure> {

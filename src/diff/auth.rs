@@ -90,6 +90,13 @@ pub(super) fn compare(cluster: &Cluster, inventory: &Inventory) -> Judged {
     Ok(changes(cluster, auth, live).into_iter().filter(is_known).map(problem).collect())
 }
 
+/// Returns why some of the declared passwords were not compared.
+pub(crate) fn untried_passwords(cluster: &Cluster) -> Option<String> {
+    let reason = |(user, absent)| format!("the password of user {user:?} was not tried, because {absent}");
+    let reasons: Vec<String> = cluster.absent_passwords().map(reason).collect();
+    (!reasons.is_empty()).then(|| reasons.join("; "))
+}
+
 /// Returns each user's roles. The `client` block's user, and the user root that etcd requires, have the root role and keep their
 /// others unless they are declared.
 pub(super) fn wanted_users(cluster: &Cluster, auth: &Auth, live: &AuthFacts) -> BTreeMap<String, BTreeSet<String>> {
@@ -124,7 +131,8 @@ pub(crate) fn changes(cluster: &Cluster, auth: &Auth, live: &AuthFacts) -> Vec<A
     }
     for (user, wanted) in wanted_users(cluster, auth, live) {
         let has = accounts.users.get(&user);
-        let has_password = cluster.password_of(&user).is_some();
+        let is_absent = cluster.absent_passwords().any(|(name, _)| name == user);
+        let has_password = is_absent || cluster.password_of(&user).is_some();
         match has {
             None => grants.push(AuthChange::AddUser { user: user.clone(), has_password }),
             // A password cannot be tried while authentication is disabled.

@@ -83,7 +83,11 @@ fn cluster_version(survey: &Survey<'_>) -> Judged {
 /// Records whether the users and roles match the `auth` block.
 pub fn check_auth(input: &Input<'_>, diff: &Diff, judge: &mut Judge) {
     let (cluster, Some(declared)) = (input.cluster, &input.cluster.auth) else { return };
-    judge.record(Check::AuthAsDeclared, None, diff.judged(Aspect::Users, None));
+    let as_declared = match (diff.judged(Aspect::Users, None), auth::untried_passwords(cluster)) {
+        (Ok(problems), Some(why)) if problems.is_empty() => Err(NotMade::unknown(why)),
+        (judged, _) => judged,
+    };
+    judge.record(Check::AuthAsDeclared, None, as_declared);
     let undeclared = auth::live(input.inventory).map(|live| {
         let auth::Undeclared { users, roles } = auth::undeclared(cluster, declared, live);
         let users = users.iter().map(|user| format!("user {user:?}"));

@@ -74,7 +74,7 @@ impl SudoLogin {
         let password = match &ssh.become_password {
             _ if ssh.become_ == Become::No => return None,
             Some(Password::Inline(password)) => password,
-            Some(Password::Sealed) | None => TYPED.get()?,
+            Some(Password::Absent(_) | Password::Sealed) | None => TYPED.get()?,
         };
         Some(Self { host: super::label(ssh), password: password.clone() })
     }

@@ -286,7 +286,7 @@ pub fn materials(
             None => Ok(None),
             Some(Pem::OnHost(path)) => Ok(Some(Material::OnHost(path.clone()))),
             Some(Pem::Inline(text)) => Ok(Some(Material::Inline(text.clone()))),
-            Some(Pem::Sealed(_) | Pem::SignCommand(_)) => {
+            Some(Pem::Absent(_) | Pem::Sealed(_) | Pem::SignCommand(_)) => {
                 Err("a saved plan does not contain client certificates: they come from the spec".to_owned())
             }
         };
@@ -323,7 +323,7 @@ pub fn login(client: &ClientAccess) -> Option<Login> {
         Password::Inline(password) => {
             Some(Login { user: login.user.clone(), password: password.clone(), new_password: None })
         }
-        Password::Sealed => None,
+        Password::Absent(_) | Password::Sealed => None,
     }
 }
 

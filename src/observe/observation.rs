@@ -347,7 +347,7 @@ fn client_certificate(cluster: &Cluster, output: &ProbeOutput, now: Timestamp) -
             let file = File { content: text.clone().into_bytes(), ..File::default() };
             Some(certificates::facts(OPTION, "the spec", Some(&file), now))
         }
-        Pem::Sealed(_) | Pem::SignCommand(_) => None,
+        Pem::Absent(_) | Pem::Sealed(_) | Pem::SignCommand(_) => None,
     }
 }
 

@@ -14,6 +14,7 @@ use super::certificate::pem_block;
 use super::request::{KeyType, SigningRequest, named, renewal_params};
 use super::{Certificate, PkiError, der, to_pem};
 use crate::clock::HostClock;
+use crate::spec::model::Absent;
 use crate::units::{Sha256, Timestamp};
 
 /// Certificates are valid from this long ago, for clients whose clocks are behind.
@@ -48,6 +49,8 @@ enum Signer {
     Key(Box<KeyPair>),
     /// The CA keeps its key, and signs through this command.
     Command(Vec<String>),
+    /// This machine does not have the key, so nothing can be signed.
+    Absent(Absent),
 }
 
 /// The CAs of a cluster.
@@ -99,6 +102,16 @@ impl Authority {
         Ok(Self { signer: Signer::Key(Box::new(key)), ..authority })
     }
 
+    pub fn without_key(
+        (ca_cert, absent): (&str, &Absent),
+        trust: &[String],
+        validity: Duration,
+        now: Timestamp,
+    ) -> Result<Self, PkiError> {
+        let authority = Self::with_command(ca_cert, Vec::new(), trust, validity, now)?;
+        Ok(Self { signer: Signer::Absent(absent.clone()), ..authority })
+    }
+
     pub fn with_command(
         ca_cert: &str,
         command: Vec<String>,
@@ -136,7 +149,7 @@ impl Authority {
 
     pub fn sign_command(&self) -> Option<&[String]> {
         match &self.signer {
-            Signer::Key(_) => None,
+            Signer::Key(_) | Signer::Absent(_) => None,
             Signer::Command(words) => Some(words),
         }
     }
@@ -145,6 +158,7 @@ impl Authority {
         match &self.signer {
             Signer::Key(key) => Ok(key),
             Signer::Command(_) => Err(PkiError::NoKey),
+            Signer::Absent(absent) => Err(PkiError::AbsentKey(absent.clone())),
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::model::Password;
+use super::model::{Absent, Password};
 use crate::units::Permission;
 
 /// etcd's user and role that may do everything.
@@ -41,12 +41,20 @@ impl Auth {
 }
 
 impl super::model::Cluster {
+    /// Returns the users whose declared password this machine does not have.
+    pub(crate) fn absent_passwords(&self) -> impl Iterator<Item = (&str, &Absent)> {
+        self.auth.iter().flat_map(|auth| &auth.users).filter_map(|(name, user)| match &user.password {
+            Some(Password::Absent(absent)) => Some((name.as_str(), absent)),
+            _ => None,
+        })
+    }
+
     /// The password that the spec gives a user, in the `auth` block or else in the `client` block.
     pub(crate) fn password_of(&self, user: &str) -> Option<&str> {
         let own = self.client.login.as_ref().filter(|login| login.user == user).map(|login| &login.password);
         match self.auth.as_ref().and_then(|auth| auth.users.get(user)?.password.as_ref()).or(own)? {
             Password::Inline(password) => Some(password),
-            Password::Sealed => None,
+            Password::Absent(_) | Password::Sealed => None,
         }
     }
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Range;
 
+use super::model::Absent;
 use super::sensitive;
 use crate::erased::Order as _;
 use crate::spec::rule::SpecRule;
@@ -168,9 +169,15 @@ pub struct Report {
     site: Option<Site>,
     /// Whether [`Reports::forget_rules_after`] must keep it.
     is_pinned: bool,
+    /// What this machine lacks, if that is all that is wrong.
+    absent: Option<Absent>,
 }
 
 impl Report {
+    pub fn absent(&self) -> Option<&Absent> {
+        self.absent.as_ref()
+    }
+
     fn identity(&self) -> (Option<Site>, &str, &str) {
         (self.site, &self.summary, &self.detail)
     }
@@ -237,7 +244,7 @@ impl Reports {
     ) -> Failed {
         let summary = abridged(&summary, MAX_MESSAGE_BYTES);
         let detail = abridged(&detail, MAX_MESSAGE_BYTES);
-        self.reports.push(Report { severity, rule, summary, detail, site, is_pinned: false });
+        self.reports.push(Report { severity, rule, summary, detail, site, is_pinned: false, absent: None });
         Failed
     }
 
@@ -272,6 +279,25 @@ impl Reports {
     pub fn forget_rules_after(&mut self, count: usize, rules: &[SpecRule]) {
         let later = self.take_after(count);
         self.reports.extend(later.into_iter().filter(|report| report.is_pinned || !rules.contains(&report.rule)));
+    }
+
+    /// Notes the cause of the reports after `count`.
+    pub fn mark_absent_after(&mut self, count: usize, absent: &Absent) {
+        self.reports[count..].iter_mut().for_each(|report| report.absent = Some(absent.clone()));
+    }
+
+    /// Removes and returns the reports after `count` that only say that something is absent.
+    pub fn take_absences_after(&mut self, count: usize) -> Vec<Report> {
+        self.reports.extract_if(count.., |report| report.absent.is_some()).collect()
+    }
+
+    pub fn add(&mut self, reports: Vec<Report>) {
+        self.reports.extend(reports);
+    }
+
+    pub fn add_as_warnings(&mut self, errors: Vec<Report>) {
+        let as_warning = |error| Report { severity: Severity::Warning, absent: None, ..error };
+        self.reports.extend(errors.into_iter().map(as_warning));
     }
 
     pub fn pin_after(&mut self, count: usize) {

@@ -66,7 +66,8 @@ impl<'a> Evaluation<'a> {
         for node in locals::order(blocks.of_type("locals"), tool, &calls, cx) {
             match node {
                 Node::Local { name, file, expression } => {
-                    let value = cx.eval(file, expression).ok();
+                    let value = cx.unless_absent(|cx| cx.eval(file, expression).ok());
+                    let value = cx.scope.note_if_absent("local", &name, value);
                     cx.scope.locals.insert(name, value);
                 }
                 Node::Tool if is_root => self.tool_settings(tool, cx),
@@ -191,7 +192,7 @@ impl Call<'_> {
                 Structure::Attribute(attribute) if META_ARGUMENTS.contains(&attribute.key.as_str()) => {}
                 Structure::Attribute(attribute) => {
                     let argument = Argument {
-                        value: cx.eval(self.file, &attribute.value).ok(),
+                        value: cx.unless_absent(|cx| cx.eval(self.file, &attribute.value).ok()),
                         name_site: site_of(self.file, &attribute.key, self.site),
                         site: site_of(self.file, &attribute.value, self.site),
                     };

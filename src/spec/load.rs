@@ -37,6 +37,8 @@ pub struct Inputs {
     pub env: Vec<(String, String)>,
     /// The names defined outside the spec, such as etcd options.
     pub names: Names,
+    /// The command connects to neither the hosts nor etcd, so it does without the secrets for that.
+    pub is_offline: bool,
 }
 
 /// Returns the etcd settings that would prevent a version from starting.
@@ -103,6 +105,7 @@ pub fn check(dir: &Path, inputs: &Inputs) -> Result<Vec<Diagnostic>, Diagnostics
     let check = || {
         let ((), read) = read(dir, inputs, |blocks, files, found, cx| {
             cx.unset_is_unknown = true;
+            cx.is_offline = true;
             evaluate(blocks, files, inputs, found, cx);
         })?;
         if read.failed { Err(Diagnostics(read.diagnostics)) } else { Ok(read.diagnostics) }
@@ -200,6 +203,7 @@ fn read<T>(
     let absolute = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
     let mut cx = Cx::new(&absolute, &sources, reports);
     cx.home = inputs.env.iter().find(|(name, _)| name == "HOME").map(|(_, home)| home.clone());
+    cx.is_offline = inputs.is_offline;
     let result = then(&blocks, &files, &found, &mut cx);
     let Cx { reports, mut secrets, sensitive, .. } = cx;
     secrets.retain(|secret| !secret.is_empty());
@@ -364,6 +368,7 @@ fn evaluate(blocks: &[Blocks], files: &variables::Files, inputs: &Inputs, found:
     variables::resolve(&declared, files, &inputs.env, cx);
     let mut evaluation = Evaluation::new(blocks, &inputs.names, cx);
     let outputs = evaluation.directory(0, &declared, cx);
+    cx.reports.add(std::mem::take(&mut cx.needed));
     let Evaluation { settings, clusters: decoded, is_partial, .. } = evaluation;
     let is_empty = decoded.is_empty() && !is_partial;
     let mut clusters = Vec::new();

@@ -10,6 +10,7 @@
 //! OpenTofu does. `dynamic` expands dynamic blocks. `blocks` decodes and validates each block through `section`, with
 //! one file per block type. `format` formats source text.
 
+mod absent;
 pub(crate) mod auth;
 mod azure;
 mod blocks;

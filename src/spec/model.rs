@@ -377,6 +377,15 @@ pub struct UserLogin {
     pub password: Password,
 }
 
+/// Why this machine does not have a secret that the spec declares.
+#[derive(Debug, Clone, PartialEq, Eq, Hash, thiserror::Error)]
+pub enum Absent {
+    #[error("{0} cannot be read")]
+    File(String),
+    #[error("the variable {0} is not set")]
+    Variable(String),
+}
+
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -384,6 +393,8 @@ pub enum Password {
     /// The plaintext password. It is never stored or shown, and serializing it is an error.
     #[serde(skip)]
     Inline(String),
+    #[serde(skip)]
+    Absent(Absent),
     /// The placeholder in a saved plan. It is not a digest, because a digest could reveal a weak password. The plan
     /// does not depend on the password, so it may change before the apply.
     Sealed,
@@ -393,6 +404,7 @@ impl std::fmt::Debug for Password {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Inline(_) => f.write_str("Inline(…)"),
+            Self::Absent(absent) => write!(f, "Absent({absent:?})"),
             Self::Sealed => f.write_str("Sealed"),
         }
     }

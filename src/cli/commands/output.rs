@@ -34,8 +34,9 @@ impl Command for OutputArgs {
     ];
 
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
-        let context = &values::prompt_for_unset(invocation.context()?)?;
-        let all = spec::outputs(&context.dir, &specs::inputs(context)?).map_err(|found| Failure::of_spec(found.0))?;
+        let context = &values::prompt_for_offline(invocation.context()?)?;
+        let all =
+            spec::outputs(&context.dir, &specs::offline_inputs(context)?).map_err(|found| Failure::of_spec(found.0))?;
         session::check_name(context)?;
         let screen = &context.screen;
         let Some(name) = &self.name else {

@@ -58,6 +58,7 @@ struct ListArgs {
 }
 
 impl SpecCommand for ListArgs {
+    const IS_OFFLINE: bool = true;
     const EXAMPLES: &[Example] = &[example("quorate state list", "List the clusters, with their IDs and runs.")];
 
     fn run(&self, context: &Context) -> Result<Exit, Failure> {

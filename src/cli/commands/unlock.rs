@@ -26,6 +26,7 @@ pub(in crate::cli) struct UnlockArgs {
 }
 
 impl SpecCommand for UnlockArgs {
+    const IS_OFFLINE: bool = true;
     const EXAMPLES: &[Example] =
         &[example("quorate unlock", "Show who holds the lock, and remove it after confirmation.")];
 

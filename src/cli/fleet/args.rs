@@ -49,7 +49,7 @@ impl ClusterOptions {
             return session::open_records(context);
         }
         let selection = Selection { pattern: context.cluster.clone(), labels: self.select.clone(), shard: None };
-        let fleet = Fleet::open(&context.dir, &specs::inputs(context)?, &selection)?;
+        let fleet = Fleet::open(&context.dir, &specs::offline_inputs(context)?, &selection)?;
         let mut records = session::open_records(&Context { cluster: None, ..context.clone() })?;
         records.clusters = fleet.clusters.into_iter().map(|selected| selected.cluster).collect();
         Ok(records)

@@ -1,5 +1,6 @@
 //! What a change needs before it can be planned, and whether the cluster may have it.
 
+pub(crate) mod absent_secrets;
 pub(crate) mod checks;
 pub(crate) mod data_swap;
 pub mod grounds;

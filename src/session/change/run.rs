@@ -20,6 +20,7 @@ use crate::observe::{Purpose, following_data, redirected};
 use crate::plan::changes::going_back::after_data_swap;
 use crate::plan::changes::membership::unlisted::with_sources;
 use crate::plan::model::{Action, ClusterOp, Kind, Plan, StageSubject, StepId};
+use crate::plan::preconditions::absent_secrets;
 use crate::session::base::{Events, Modules, SessionError, controller};
 use crate::session::observation::{Live, Observer};
 use crate::session::planning::add_authority;
@@ -85,6 +86,7 @@ impl<'a> Executor<'a> {
         tracing::debug!("starting the run");
         self.observer.report_timers(events);
         require_decided(plan)?;
+        absent_secrets::check(self.cluster, plan).map_err(SessionError::Refused)?;
         let lock = self.lock.ok_or(SessionError::NotLocked)?;
         if !live.locks.missing.is_empty() {
             return Err(SessionError::HostsNotLocked(Problem::merge(&live.locks.missing)));

@@ -14,6 +14,7 @@ use crate::observe::{Purpose, as_reached, tls_files};
 use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, SigningRequest, Usage, to_pem};
 use crate::plan::changes::certificates::{self, in_block};
 use crate::plan::model::Plan;
+use crate::plan::preconditions::absent_secrets;
 use crate::runtime::{read_certificate_files, read_certificates, read_key};
 use crate::session::base::{Events, SessionError};
 use crate::session::observation::{Hosts, Live, Observer, clock_of};
@@ -78,6 +79,7 @@ async fn authority(
     let now = clock.now();
     let authority = match &declared.ca_key {
         Pem::SignCommand(words) => Authority::with_command(&ca_cert, words.clone(), &trust, validity, now),
+        Pem::Absent(absent) => Authority::without_key((&ca_cert, absent), &trust, validity, now),
         key => Authority::new((&ca_cert, &read_pem(cluster, key, PemKind::Key, hosts).await?), &trust, validity, now),
     };
     let mut authority = authority.map_err(|error| unusable_ca(in_block(side, &error.to_string())))?;
@@ -90,7 +92,7 @@ async fn authority(
 async fn read_pem(cluster: &Cluster, pem: &Pem, kind: PemKind, hosts: &Hosts) -> Result<String, SessionError> {
     let path = match pem {
         Pem::Inline(text) => return Ok(text.clone()),
-        Pem::Sealed(_) | Pem::SignCommand(_) => {
+        Pem::Absent(_) | Pem::Sealed(_) | Pem::SignCommand(_) => {
             return Err(unusable_ca("a saved plan does not contain the CA: it comes from the spec"));
         }
         Pem::OnHost(path) => path,
@@ -171,6 +173,8 @@ pub(in crate::session) async fn add_authority(
     let fallback = match existing {
         // A company's CA is not asked for a certificate that no member needs.
         None if authority.sign_command().is_some() => signed.first().cloned(),
+        // The members have answered without a certificate, and this run does not change that.
+        None if policy.absent_key().is_some() => None,
         None => Some(authority.issue(("quorate", None), Usage::Client, &[], now).map_err(unusable_ca)?),
         existing => existing,
     };
@@ -220,6 +224,9 @@ pub(crate) async fn issue_client(
     let declared = declared.ok_or_else(|| unusable_ca("the cluster has no `certificates` block"))?;
     let validity = validity.unwrap_or(declared.validity);
     let ca = DeclaredCa { trust: Vec::new(), ..declared.client_ca() };
+    if let Pem::Absent(absent) = &ca.ca_key {
+        return Err(SessionError::Refused(absent_secrets::of_ca_key(absent)));
+    }
     let authority = if [&ca.ca_cert, &ca.ca_key].iter().any(|pem| matches!(pem, Pem::OnHost(_))) {
         let live = observer.observe(Toggle::Off).await?;
         observer.require_identity(&live, crate::plan::preconditions::identity::Intent::Preserve)?;

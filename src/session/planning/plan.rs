@@ -254,6 +254,9 @@ pub(crate) fn check_declares(cluster: &Cluster, saved: &Plan) -> Result<(), Sess
         declared.rollout.awaits_evidence = false;
         declared.rollout.soak = saved.declared.rollout.soak;
     }
+    if let Some((own, saved)) = declared.certificates.as_mut().zip(saved.declared.certificates.as_ref()) {
+        own.adopt_sealed_keys(saved);
+    }
     if saved.declared == declared {
         return Ok(());
     }

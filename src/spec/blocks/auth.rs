@@ -63,7 +63,10 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Auth {
 }
 
 fn user(section: &Section, cx: &mut Cx) -> User {
-    let password = client::password(section, cx).map(Password::Inline);
+    let password = match cx.optional_secret(|cx| client::password(section, cx)) {
+        Ok(password) => password.map(Password::Inline),
+        Err(absent) => Some(Password::Absent(absent)),
+    };
     User { password, roles: lists::strings(section, "roles", cx).into_iter().map(|role| role.value).collect() }
 }
 

@@ -92,7 +92,8 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Option<Certificates> {
 /// `example` is the file name for the hint about a missing attribute.
 fn declared_ca(section: &Section, example: &str, cx: &mut Cx) -> Option<DeclaredCa> {
     section.require("ca_cert", &format!("ca_cert = file(\"{example}.pem\")"), cx);
-    let ca_key = key_or_command(section, example, cx);
+    let ca_key = cx.optional_secret(|cx| key_or_command(section, example, cx));
+    let ca_key = ca_key.unwrap_or_else(|absent| Some(Pem::Absent(absent)));
     if let Some(Pem::Inline(key)) = &ca_key {
         cx.secrets.push(key.clone());
     }

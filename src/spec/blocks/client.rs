@@ -19,7 +19,7 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> ClientAccess {
     let access = ClientAccess {
         ca: pem(&section, "ca", "CERTIFICATE", cx),
         cert: pem(&section, "cert", "CERTIFICATE", cx),
-        key: pem(&section, "key", "PRIVATE KEY", cx),
+        key: cx.login_secret(|cx| pem(&section, "key", "PRIVATE KEY", cx)),
         login: login(&section, cx),
     };
     if let Some(Pem::Inline(key)) = &access.key {
@@ -41,7 +41,7 @@ fn require_both(section: &Section, [first, second]: [&str; 2], summary: &str, ad
 fn login(section: &Section, cx: &mut Cx) -> Option<UserLogin> {
     let advice = "Set both, or neither if etcd identifies the user by the client certificate.";
     require_both(section, ["user", "password"], "Incomplete credentials", advice, cx);
-    let password = password(section, cx);
+    let password = cx.login_secret(|cx| password(section, cx));
     let user = section.text("user", cx);
     if let Some(user) = &user
         && user.value.is_empty()

@@ -156,7 +156,7 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> ConnectionConfig {
         connect_timeout: super::policies::timeout(&section, "connect_timeout", cx),
         reconnect_for: super::policies::timeout(&section, "reconnect_for", cx),
         become_,
-        become_password: become_password(&section, cx),
+        become_password: cx.login_secret(|cx| become_password(&section, cx)),
         forward: section.flag("forward", cx).map(|flag| flag.value),
         use_master: section.flag("use_master", cx).map(|flag| flag.value),
     }

@@ -27,7 +27,7 @@ use super::load::Names;
 use super::shared::Summary;
 use super::value::MAX_DEPTH;
 use crate::erased::CollectMap as _;
-use crate::spec::diagnostic::{Failed, Reports};
+use crate::spec::diagnostic::{Failed, Report, Reports};
 use crate::spec::number::Number;
 use crate::spec::rule::SpecRule;
 use crate::spec::source::{FileId, Site, Sources};
@@ -55,6 +55,10 @@ pub struct Cx<'a> {
     pub names: Names,
     /// Whether unset variables are treated as unknown instead of as errors.
     pub unset_is_unknown: bool,
+    /// Whether the command connects to neither the hosts nor etcd.
+    pub is_offline: bool,
+    /// The errors of the [absent values](super::absent) that were used.
+    pub needed: Vec<Report>,
     pub budget: Budget,
     pub origins: Origins,
     /// Whether a `dynamic` block of the current cluster has an error or depends on an unset variable.
@@ -75,6 +79,8 @@ impl<'a> Cx<'a> {
             sensitive: Vec::new(),
             names: Names::default(),
             unset_is_unknown: false,
+            is_offline: false,
+            needed: Vec::new(),
             budget: Budget::new(sources.texts().map(str::len).sum()),
             origins: Origins::default(),
             has_unknown_blocks: false,

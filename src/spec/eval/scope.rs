@@ -5,6 +5,7 @@ use std::rc::Rc;
 
 use hcl_edit::Ident;
 
+use super::super::absent::{Absence, AbsentNames};
 use super::super::value::Value;
 
 /// The value of `each` inside a block with `for_each`.
@@ -57,6 +58,8 @@ pub struct Scope {
     /// `None` if the variable failed. Its error was already reported, so references to it fail silently.
     pub variables: BTreeMap<String, Option<Value>>,
     pub locals: BTreeMap<String, Option<Value>>,
+    /// The variables and locals whose error is reported only if they are used.
+    pub absent: AbsentNames,
     /// The outputs of each `module` block.
     pub modules: BTreeMap<String, Option<Value>>,
     /// The attributes of each `cluster` block by its label. Only outputs can refer to them.
@@ -71,6 +74,14 @@ pub struct Scope {
 }
 
 impl Scope {
+    /// Returns the value of `root.name`, or keeps its errors for the expressions that refer to it.
+    pub fn note_if_absent(&mut self, root: &str, name: &str, value: Result<Option<Value>, Absence>) -> Option<Value> {
+        value.unwrap_or_else(|absence| {
+            self.absent.insert(format!("{root}.{name}"), absence);
+            None
+        })
+    }
+
     /// Returns a position that [`Self::unbind_to`] can restore.
     pub fn mark(&self) -> usize {
         self.bound.len()

@@ -223,7 +223,12 @@ impl Evaluator<'_, '_> {
         let table = if root == "var" { &self.cx.scope.variables } else { &self.cx.scope.locals };
         match table.get(name) {
             Some(Some(value)) => Ok(value.clone()),
-            Some(None) => Err(Failed),
+            Some(None) => {
+                if let Some(absence) = self.cx.scope.absent.get(&format!("{root}.{name}")) {
+                    self.cx.need(absence.clone());
+                }
+                Err(Failed)
+            }
             None => {
                 let what = if root == "var" { "variable" } else { "local" };
                 let other = if root == "var" { "local" } else { "var" };

@@ -9,7 +9,7 @@ use super::super::unify::{common_type, type_of};
 use super::super::value::{MAX_DEPTH, Typing, Value};
 use super::convert::to_collection;
 use super::numbers::in_range;
-use super::{Call, CallError, Function, argument_error, function, strings_to_list};
+use super::{Call, CallError, Function, argument_error, call_error, function, strings_to_list};
 use crate::erased::Order as _;
 
 /// The maximum length of a list from `range`, as in Terraform.
@@ -204,7 +204,7 @@ fn range(call: &mut Call) -> Result<Value, CallError> {
     let items: Vec<Value> =
         numbers.take_while(|number| end.cmp(number) == direction).take(MAX_RANGE + 1).map(Value::Number).collect();
     if items.len() > MAX_RANGE {
-        return Err(CallError { argument: None, detail: format!("A range can have at most {MAX_RANGE} elements.") });
+        return Err(call_error(format!("A range can have at most {MAX_RANGE} elements.")));
     }
     Ok(Value::list(items))
 }

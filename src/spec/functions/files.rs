@@ -11,6 +11,7 @@ use super::super::source;
 use super::{argument_error, function};
 use crate::spec::eval::Cx;
 use crate::spec::functions::{Call, CallError, Function};
+use crate::spec::model::Absent;
 use crate::spec::text;
 use crate::spec::value::Value;
 use crate::units::Hasher;
@@ -26,7 +27,10 @@ pub const ALL: &[Function] = &[
     function("dirname", 1, Some(1), |call| Ok(dir_name(&call.text(0)?).into())),
     function("file", 1, Some(1), |call| {
         let path = path_argument(call)?;
-        read(&path, call.secret, call.budget).map(Value::String).map_err(|reason| argument_error(0, reason))
+        read(&path, call.secret, call.budget).map(Value::String).map_err(|reason| {
+            let absent = source::open_regular(&path).is_err().then(|| Absent::File(shown(&path, call.secret)));
+            CallError { absent, ..argument_error(0, reason) }
+        })
     }),
     function("fileexists", 1, Some(1), |call| match path_argument(call)?.metadata() {
         Ok(found) if found.is_file() => Ok(true.into()),
@@ -65,8 +69,11 @@ fn read(path: &Path, secret: bool, budget: &mut Budget) -> Result<String, String
 }
 
 fn cannot_read(path: &Path, secret: bool, why: &str) -> String {
-    let shown = if secret { REDACTED.to_owned() } else { text::plain(&source::shown_path(path)) };
-    format!("Cannot read {shown}: {why}")
+    format!("Cannot read {}: {why}", shown(path, secret))
+}
+
+fn shown(path: &Path, secret: bool) -> String {
+    if secret { REDACTED.to_owned() } else { text::plain(&source::shown_path(path)) }
 }
 
 /// The file may be large, such as a release archive.

@@ -23,6 +23,7 @@ use super::eval::Budget;
 use super::shared::{Entries, Items};
 use super::value::Typing;
 use crate::spec::eval::{Cx, EvalResult};
+use crate::spec::model::Absent;
 use crate::spec::number::Number;
 use crate::spec::rule::SpecRule;
 use crate::spec::source::Site;
@@ -81,15 +82,20 @@ pub struct Call<'a> {
 pub struct CallError {
     argument: Option<usize>,
     detail: String,
+    absent: Option<Absent>,
 }
 
 fn argument_error(argument: usize, detail: impl Into<String>) -> CallError {
-    CallError { argument: Some(argument), detail: detail.into() }
+    CallError { argument: Some(argument), detail: detail.into(), absent: None }
+}
+
+fn call_error(detail: impl Into<String>) -> CallError {
+    CallError { argument: None, detail: detail.into(), absent: None }
 }
 
 impl From<TooManyValues> for CallError {
     fn from(error: TooManyValues) -> Self {
-        Self { argument: None, detail: too_large(&error) }
+        call_error(too_large(&error))
     }
 }
 
@@ -132,7 +138,13 @@ pub fn call(function: &Function, arguments: Arguments, whole: Site, cx: &mut Cx)
         let mut call = Call { arguments, secret, dir: cx.dir, home: cx.home.as_deref(), budget: &mut cx.budget };
         (function.run)(&mut call).map_err(|error| {
             let site = error.argument.and_then(|index| sites.get(index)).copied().unwrap_or(whole);
-            cx.reports.error(SpecRule::Expression, site, format!("{}() failed", function.name), error.detail)
+            let before = cx.reports.count();
+            let failed =
+                cx.reports.error(SpecRule::Expression, site, format!("{}() failed", function.name), error.detail);
+            if let Some(absent) = &error.absent {
+                cx.reports.mark_absent_after(before, absent);
+            }
+            failed
         })
     };
     if LOOKUPS.contains(&function.name) { run(cx, arguments) } else { cx.reuse(whole, arguments, run) }
@@ -239,7 +251,7 @@ fn check_length(bytes: usize) -> Result<(), CallError> {
         return Ok(());
     }
     let limit = MAX_TEXT / 1024 / 1024;
-    Err(CallError { argument: None, detail: format!("The result would be longer than {limit} MB.") })
+    Err(call_error(format!("The result would be longer than {limit} MB.")))
 }
 
 fn strings_to_list(texts: impl IntoIterator<Item = String>) -> Value {

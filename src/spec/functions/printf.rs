@@ -4,7 +4,7 @@ use num_bigint::{BigInt, Sign};
 
 use super::super::json;
 use super::super::text::graphemes;
-use super::{argument_error, check_length, function, strings_to_list};
+use super::{argument_error, call_error, check_length, function, strings_to_list};
 use crate::spec::functions::{Call, CallError, Function};
 use crate::spec::number::Number;
 use crate::spec::value::Value;
@@ -26,7 +26,7 @@ fn format_list(call: &mut Call) -> Result<Value, CallError> {
     let mut lengths = arguments.iter().filter_map(Value::items).map(<[Value]>::len);
     let rows = lengths.next().unwrap_or(1);
     if lengths.any(|length| length != rows) {
-        return Err(CallError { argument: None, detail: "All lists must have the same length.".to_owned() });
+        return Err(call_error("All lists must have the same length."));
     }
     let mut texts = Vec::new();
     let mut total = 0;

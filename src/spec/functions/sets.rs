@@ -5,7 +5,7 @@ use super::super::shared::Items;
 use super::super::types::Type;
 use super::super::unify::common_type;
 use super::super::value::Value;
-use super::{Call, CallError, Function, argument_error, function};
+use super::{Call, CallError, Function, argument_error, call_error, function};
 
 /// The maximum number of values in the result of `setproduct`.
 const MAX_PRODUCT: usize = 1_000_000;
@@ -44,7 +44,7 @@ fn product(call: &mut Call) -> Result<Value, CallError> {
     }
     let count = factors.iter().fold(1_usize, |count, items| count.saturating_mul(items.len()));
     if count.saturating_mul(factors.len()) > MAX_PRODUCT {
-        return Err(CallError { argument: None, detail: format!("The result would have over {MAX_PRODUCT} values.") });
+        return Err(call_error(format!("The result would have over {MAX_PRODUCT} values.")));
     }
     // Each row has its own copy of a string.
     let weight_in_result = |items: &Vec<Value>| {
@@ -53,7 +53,7 @@ fn product(call: &mut Call) -> Result<Value, CallError> {
     };
     if factors.iter().map(weight_in_result).sum::<u64>() > MAX_WEIGHT {
         let limit = MAX_WEIGHT / 1024 / 1024;
-        return Err(CallError { argument: None, detail: format!("The result would be larger than {limit} MB.") });
+        return Err(call_error(format!("The result would be larger than {limit} MB.")));
     }
     let combination = |mut number: usize| {
         let mut row = Vec::new();

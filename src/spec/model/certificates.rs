@@ -52,6 +52,22 @@ impl Certificates {
         DeclaredCa { ca_cert: self.ca_cert.clone(), ca_key: self.ca_key.clone(), trust: self.trust.clone() }
     }
 
+    /// Returns why a CA cannot sign on this machine.
+    pub(crate) fn absent_key(&self) -> Option<&super::Absent> {
+        let mut keys = [&self.ca_key].into_iter().chain(self.peer.iter().map(|peer| &peer.ca_key));
+        keys.find_map(|key| if let Pem::Absent(absent) = key { Some(absent) } else { None })
+    }
+
+    /// Takes the sealed keys of `other`. They say nothing beyond the CAs' certificates, and a plan may be made without them.
+    pub(crate) fn adopt_sealed_keys(&mut self, other: &Self) {
+        let peers = self.peer.as_mut().zip(other.peer.as_ref()).map(|(own, other)| (&mut own.ca_key, &other.ca_key));
+        for (own, other) in peers.into_iter().chain([(&mut self.ca_key, &other.ca_key)]) {
+            if matches!((&own, other), (Pem::Sealed(_), Pem::Sealed(_))) {
+                own.clone_from(other);
+            }
+        }
+    }
+
     pub(super) fn has_sealed(&self) -> bool {
         self.client_ca().has_sealed() || self.peer.as_ref().is_some_and(DeclaredCa::has_sealed)
     }
@@ -92,6 +108,9 @@ pub enum Pem {
     /// The PEM text, read by `file()` on the controller. It is never stored or shown, and serializing it is an error.
     #[serde(skip)]
     Inline(String),
+    /// In place of a CA's key that this machine does not have.
+    #[serde(skip)]
+    Absent(super::Absent),
     /// The digest that replaces inline PEM text in a saved plan.
     Sealed(Sha256),
     /// In place of a CA's key: the command that signs with it.
@@ -103,6 +122,7 @@ impl Pem {
     pub fn sealed(&self) -> Self {
         match self {
             Self::Inline(text) => Self::Sealed(Sha256::of(text.as_bytes())),
+            Self::Absent(_) => Self::Sealed(Sha256::of(b"")),
             other => other.clone(),
         }
     }
@@ -113,6 +133,7 @@ impl std::fmt::Debug for Pem {
         match self {
             Self::OnHost(path) => write!(f, "OnHost({path:?})"),
             Self::Inline(_) => f.write_str("Inline(…)"),
+            Self::Absent(absent) => write!(f, "Absent({absent:?})"),
             Self::Sealed(digest) => write!(f, "Sealed({digest})"),
             Self::SignCommand(words) => write!(f, "SignCommand({words:?})"),
         }

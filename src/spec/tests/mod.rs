@@ -1,5 +1,6 @@
 //! Module-level tests, from source files to a spec or to rendered diagnostics.
 
+mod absent;
 mod accepted;
 mod arbitrary;
 mod backups;

@@ -4,6 +4,7 @@ use super::{Assignment, Declaration, Origin, PREFIX, Raw, SCHEMA};
 use crate::spec::diagnostic::Failed;
 use crate::spec::eval::{Cx, site_of};
 use crate::spec::mismatch::{LocatedError, Mismatch, TypeError};
+use crate::spec::model::Absent;
 use crate::spec::rule::SpecRule;
 use crate::spec::section::Section;
 use crate::spec::source::Site;
@@ -70,12 +71,13 @@ fn default_of(
             "The variable has no default. Set it with -var '{name}=…', with the environment variable \
              {PREFIX}{name}=…, or with {name} = … in a .auto.hclvars file or a -var-file."
         );
-        return Err(cx.reports.missing(
-            SpecRule::VariableNotSet,
-            declaration.site,
-            &[name, "default"],
-            (format!("Variable {} is not set", text::quoted(name)), detail),
-        ));
+        let before = cx.reports.count();
+        let message = (format!("Variable {} is not set", text::quoted(name)), detail);
+        let failed = cx.reports.missing(SpecRule::VariableNotSet, declaration.site, &[name, "default"], message);
+        if secret {
+            cx.reports.mark_absent_after(before, &Absent::Variable(name.clone()));
+        }
+        return Err(failed);
     };
     let site = site_of(declaration.file, expression, section.site);
     let value = constant::evaluate(expression, site, secret, cx)?;

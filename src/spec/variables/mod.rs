@@ -13,6 +13,7 @@ use hcl_edit::structure::Block;
 use self::convert::{is_sensitive, value_of};
 pub use self::files::{Files, is_auto_file, read_files};
 use self::files::{ValueSource, from_file};
+use crate::spec::absent::Absence;
 use crate::spec::diagnostic::Failed;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
@@ -172,16 +173,17 @@ pub fn resolve(declared: &[Declaration], files: &Files, environment: &[(String, 
     }
     let mut resolved = BTreeMap::new();
     for declaration in declared {
-        let value = value_of(declaration, values.remove(&declaration.name), cx);
-        resolved.insert(declaration.name.clone(), value.ok());
+        let name = &declaration.name;
+        let value = cx.unless_absent(|cx| value_of(declaration, values.remove(name), cx).ok());
+        resolved.insert(name.clone(), cx.scope.note_if_absent("var", name, value));
     }
     cx.scope.variables = resolved;
 }
 
 /// An argument of a `module` block.
 pub struct Argument {
-    /// `None` if it failed to evaluate.
-    pub value: Option<Value>,
+    /// `Ok(None)` if it failed to evaluate.
+    pub value: Result<Option<Value>, Absence>,
     pub name_site: Site,
     pub site: Site,
 }
@@ -209,12 +211,14 @@ pub fn resolve_arguments(declared: &[Declaration], mut arguments: BTreeMap<Strin
     for declaration in declared {
         let name = &declaration.name;
         let value = match arguments.remove(name) {
-            Some(Argument { value, name_site, site }) => value.ok_or(Failed).and_then(|value| {
-                cx.reuse(name_site, vec![value], |cx, mut values| {
-                    let given = Assignment { raw: Raw::Argument(values.remove(0)), origin: Origin::File { site } };
-                    value_of(declaration, Some(given), cx)
+            Some(Argument { value, name_site, site }) => {
+                cx.scope.note_if_absent("var", name, value).ok_or(Failed).and_then(|value| {
+                    cx.reuse(name_site, vec![value], |cx, mut values| {
+                        let given = Assignment { raw: Raw::Argument(values.remove(0)), origin: Origin::File { site } };
+                        value_of(declaration, Some(given), cx)
+                    })
                 })
-            }),
+            }
             None if declaration.block.body.has_attribute("default") => value_of(declaration, None, cx),
             None if misspelled.contains(name.as_str()) => Err(Failed),
             None => {

@@ -110,6 +110,8 @@ pub(in crate::plan) fn plan_and_project(
     gateway::ask_if_in_use(&mut plan, gathered)?;
     plan.warnings.extend(urls::notes(&Input { inventory: &present, ..*input }));
     plan.warnings.extend(request.certificates.into_iter().flat_map(certificates::expiring_authorities));
+    let untried = crate::diff::auth::untried_passwords(input.cluster);
+    plan.warnings.extend(untried.map(|why| Note::warning(PlanRule::AuthAsDeclared, why)));
     for name in replaced {
         let text = format!("{name} is not replaced again, because the apply that this plan finishes has replaced it");
         plan.warnings.push(Note { member: Some(name), ..Note::warning(PlanRule::ReplacedOnce, text) });

@@ -37,7 +37,13 @@ pub(crate) fn after_run(
     knowledge: &Knowledge,
 ) -> Vec<Declaration> {
     let earlier = on_hosts(inventory);
-    let wanted = of_spec(cluster);
+    let mut wanted = of_spec(cluster);
+    // The digest includes the CA's key. A run without that has changed no certificate.
+    if cluster.certificates.as_ref().is_some_and(|policy| policy.absent_key().is_some()) {
+        wanted.remove(&Topic::Certificates);
+        let recorded = earlier.iter().find(|one| one.topic == Topic::Certificates);
+        wanted.extend(recorded.and_then(|one| Some((Topic::Certificates, one.value.clone()?))));
+    }
     let live = of_observation(cluster, inventory);
     let mut topics: BTreeSet<&Topic> = wanted.keys().chain(live.keys()).collect();
     topics.extend(

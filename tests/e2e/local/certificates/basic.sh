@@ -21,7 +21,18 @@ assert_no_key_in "$WORK"/{OUT,ERR}
 assert_served_by ca
 write_as first app
 
-log "renewal restarts nothing"
+log "only signing needs the CA's key"
+mv "$SPEC/ca-key.pem" "$WORK/"
+run_expect 0 quorate validate
+assert_contains "$OUT" "ca-key.pem"
+for command in status drift backup "plan -detailed-exitcode"; do
+  read -ra words <<<"$command"
+  run_expect 0 quorate "${words[@]}"
+done
+run_expect 1 quorate cert client other
+assert_contains "$OUT$ERR" "ca-key.pem cannot be read"
+
+log "renewal restarts nothing, and can be planned without the key"
 before=$(running)
 chmod 440 "$SPEC/members/m1/pki/server.crt"
 declare_ca ca 'validity = "900d"' 'renew_before = "400d"' 'names = ["etcd.example.com"]'
@@ -29,6 +40,8 @@ run_expect 0 briefly plan
 page_shows how-to/certificates#renew "quorate plan" "$HOW_TO_APPLY"
 run_expect 0 quorate plan -out="$WORK/renew.plan"
 assert_contains "$OUT" "lacks etcd.example.com"
+refused_for ca-usable "ca-key.pem cannot be read"
+mv "$WORK/ca-key.pem" "$SPEC/"
 run_expect 0 quorate apply "$WORK/renew.plan"
 assert_eq "$(running)" "$before" processes
 assert_contains "$(served "${PORTS%%$'\n'*}" | openssl x509 -noout -subject -ext subjectAltName | tr -d ' ')" DNS:etcd.example.com

@@ -54,6 +54,24 @@ run_expect 1 as app:s3cret-one get /secret
 assert_contains "$(as quorate:s3cret-admin user list)" stranger
 as quorate:s3cret-admin user delete stranger >/dev/null
 
+log "a command does without the passwords that it does not use"
+cp "$SPEC/cluster.hcl" "$WORK/with-passwords.hcl"
+sed -i 's/"s3cret-one"/chomp(file("app-password"))/' "$SPEC/cluster.hcl"
+run_expect 0 quorate status
+run_expect 0 quorate plan
+assert_contains "$OUT" "app-password cannot be read"
+run_expect 2 quorate drift
+assert_contains "$OUT" "1 check is unknown"
+as quorate:s3cret-admin user delete app >/dev/null
+refused_for auth-as-declared "app-password cannot be read"
+assert_not_contains "$(as quorate:s3cret-admin user list)" app
+sed -i 's/"s3cret-admin"/chomp(file("own-password"))/' "$SPEC/cluster.hcl"
+run_expect 0 quorate backup list
+run_expect 1 quorate status
+assert_contains "$ERR" own-password
+cp "$WORK/with-passwords.hcl" "$SPEC/cluster.hcl"
+converge
+
 rest_only_in_full_suite
 
 log "a restore from before authentication"
