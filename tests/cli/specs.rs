@@ -179,7 +179,8 @@ fn every_example_is_valid_and_formatted() {
         assert_code(&run(&dir, &[&chdir, "cert", "init"]), 0);
         // An example must not have a key, because whoever copies it could not read their backups.
         let key = "age1g4hzlj454gmuuadq800sk8ugpx04lc0x7a8pszjrnq7u5a872cyqdg0cca";
-        let output = quorate(&dir).args([&chdir, "validate"]).env("QUORATE_VAR_backup_key", key).output().unwrap();
+        let variables = [("QUORATE_VAR_backup_key", key), ("QUORATE_VAR_bucket", "backups")];
+        let output = quorate(&dir).args([&chdir, "validate"]).envs(variables).output().unwrap();
         assert_code(&output, 0);
         assert_eq!(stdout(&output), "The spec is valid.\n", "{chdir}");
         assert!(stderr(&output).is_empty(), "{chdir}: {}", stderr(&output));
@@ -200,7 +201,9 @@ fn every_example_is_valid_and_formatted() {
             "github-actions",
             "inventory",
             "kubeadm-external",
+            "kubeadm-jobs",
             "quickstart",
+            "statefulset-jobs",
             "static-pods",
             "terraform-module",
             "terraform-output",
