@@ -26,7 +26,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: drift
-              image: registry.example/quorate:0.4.0
+              image: registry.example/quorate:0.5.0
               workingDir: /spec
               command: ["quorate", "drift", "-no-color"]
               resources:

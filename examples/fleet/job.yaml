@@ -28,7 +28,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: drift
-          image: registry.example/quorate:0.4.0
+          image: registry.example/quorate:0.5.0
           args: ["drift", "-shard=$(JOB_COMPLETION_INDEX)/4", "-sweep=$(JOB_UID)"]
           env:
             - name: JOB_UID
