@@ -14,8 +14,7 @@ use super::certificate::pem_block;
 use super::request::{KeyType, SigningRequest, named, renewal_params};
 use super::{Certificate, PkiError, der, to_pem};
 use crate::clock::HostClock;
-use crate::spec::model::Absent;
-use crate::units::{Sha256, Timestamp};
+use crate::units::{Absent, Sha256, Timestamp};
 
 /// Certificates are valid from this long ago, for clients whose clocks are behind.
 const BACKDATE: Duration = Duration::from_secs(3600);

@@ -32,7 +32,7 @@ pub(crate) enum PkiError {
     #[error("only sign_command can sign for this CA")]
     NoKey,
     #[error("signing needs ca_key, but {0}")]
-    AbsentKey(crate::spec::model::Absent),
+    AbsentKey(crate::units::Absent),
     #[error("its key cannot be read, or is not that of the certificate")]
     UnusableMemberKey,
     #[error("sign_command {0}")]

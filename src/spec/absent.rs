@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::diagnostic::Report;
 use super::eval::Cx;
-use super::model::Absent;
+use crate::units::Absent;
 
 /// The errors of a value that is absent. There is at least one.
 #[derive(Debug, Clone)]

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::model::{Absent, Password};
-use crate::units::Permission;
+use super::model::Password;
+use crate::units::{Absent, Permission};
 
 /// etcd's user and role that may do everything.
 pub(crate) const ROOT: &str = "root";

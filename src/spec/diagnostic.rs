@@ -5,13 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Range;
 
-use super::model::Absent;
 use super::sensitive;
 use crate::erased::Order as _;
 use crate::spec::rule::SpecRule;
 use crate::spec::source::{Site, Sources};
 use crate::spec::text;
-use crate::units::abridged;
+use crate::units::{Absent, abridged};
 
 /// Errors beyond this limit are counted but not shown.
 pub const MAX_SHOWN: usize = 100;

@@ -26,7 +26,7 @@ pub use super::location::{SharedState, StoreKind, StoreLocation};
 pub(crate) use super::runtimes::{
     Container, ContainerEngine, External, Ownership, Process, Runtime, StatefulSet, StaticPod, Systemd, store_dir,
 };
-use crate::units::{ClusterIdentity, ClusterName, MemberName, Minor, Sha256, Version};
+use crate::units::{Absent, ClusterIdentity, ClusterName, MemberName, Minor, Sha256, Version};
 
 /// The spec of one directory, with all variables, locals and functions evaluated.
 #[derive(Debug, Clone, PartialEq)]
@@ -375,15 +375,6 @@ pub struct ClientAccess {
 pub struct UserLogin {
     pub user: String,
     pub password: Password,
-}
-
-/// Why this machine does not have a secret that the spec declares.
-#[derive(Debug, Clone, PartialEq, Eq, Hash, thiserror::Error)]
-pub enum Absent {
-    #[error("{0} cannot be read")]
-    File(String),
-    #[error("the variable {0} is not set")]
-    Variable(String),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -5,6 +5,7 @@
 //! from text or numbers. This module does no I/O and knows nothing about etcd's rules, which are data in
 //! `modules/etcd`.
 
+mod absent;
 mod brief;
 pub(crate) mod escape;
 mod feature;
@@ -33,6 +34,7 @@ mod value_count;
 mod verification;
 mod version;
 
+pub use absent::Absent;
 pub(crate) use brief::{abridged, some_of};
 pub(crate) use feature::MissingFeature;
 pub(crate) use fixes::{ConstFix, Fix, FixStep, HostAction, Invocation, SpecEdit, const_fix, fix, mention, quorate};

@@ -2,8 +2,8 @@
 
 use crate::plan::model::{Kind, Plan, Refusal, StageSubject};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::{Absent, Cluster};
-use crate::units::Problem;
+use crate::spec::model::Cluster;
+use crate::units::{Absent, Problem};
 
 const FIX: &str = "provide it, or run the command on a machine that has it";
 

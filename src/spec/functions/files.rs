@@ -11,10 +11,9 @@ use super::super::source;
 use super::{argument_error, function};
 use crate::spec::eval::Cx;
 use crate::spec::functions::{Call, CallError, Function};
-use crate::spec::model::Absent;
 use crate::spec::text;
 use crate::spec::value::Value;
-use crate::units::Hasher;
+use crate::units::{Absent, Hasher};
 
 /// The maximum number of directory entries that one call looks at.
 const MAX_ENTRIES: usize = 200_000;

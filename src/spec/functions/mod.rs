@@ -23,12 +23,11 @@ use super::eval::Budget;
 use super::shared::{Entries, Items};
 use super::value::Typing;
 use crate::spec::eval::{Cx, EvalResult};
-use crate::spec::model::Absent;
 use crate::spec::number::Number;
 use crate::spec::rule::SpecRule;
 use crate::spec::source::Site;
 use crate::spec::value::Value;
-use crate::units::TooManyValues;
+use crate::units::{Absent, TooManyValues};
 
 /// The maximum length of a string that one call can produce.
 const MAX_TEXT: usize = 16 * 1024 * 1024;

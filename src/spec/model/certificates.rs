@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::pki::KeyType;
-use crate::units::{Age, Sha256};
+use crate::units::{Absent, Age, Sha256};
 
 /// The `certificates` block.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,7 +53,7 @@ impl Certificates {
     }
 
     /// Returns why a CA cannot sign on this machine.
-    pub(crate) fn absent_key(&self) -> Option<&super::Absent> {
+    pub(crate) fn absent_key(&self) -> Option<&Absent> {
         let mut keys = [&self.ca_key].into_iter().chain(self.peer.iter().map(|peer| &peer.ca_key));
         keys.find_map(|key| if let Pem::Absent(absent) = key { Some(absent) } else { None })
     }
@@ -110,7 +110,7 @@ pub enum Pem {
     Inline(String),
     /// In place of a CA's key that this machine does not have.
     #[serde(skip)]
-    Absent(super::Absent),
+    Absent(Absent),
     /// The digest that replaces inline PEM text in a saved plan.
     Sealed(Sha256),
     /// In place of a CA's key: the command that signs with it.

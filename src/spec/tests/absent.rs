@@ -1,8 +1,9 @@
 //! Secrets that this machine does not have.
 
 use super::{Fixture, cluster_with};
-use crate::spec::model::{Absent, Password, Pem};
+use crate::spec::model::{Password, Pem};
 use crate::spec::{Severity, SpecRule, check};
+use crate::units::Absent;
 
 const PASSWORD: &str = "variable \"password\" { sensitive = true }";
 

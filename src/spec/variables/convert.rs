@@ -4,13 +4,13 @@ use super::{Assignment, Declaration, Origin, PREFIX, Raw, SCHEMA};
 use crate::spec::diagnostic::Failed;
 use crate::spec::eval::{Cx, site_of};
 use crate::spec::mismatch::{LocatedError, Mismatch, TypeError};
-use crate::spec::model::Absent;
 use crate::spec::rule::SpecRule;
 use crate::spec::section::Section;
 use crate::spec::source::Site;
 use crate::spec::types::Type;
 use crate::spec::value::Value;
 use crate::spec::{constant, scan, text};
+use crate::units::Absent;
 
 pub(super) fn value_of(declaration: &Declaration, given: Option<Assignment>, cx: &mut Cx) -> Result<Value, Failed> {
     let section = Section::from_block(declaration.file, declaration.block, "variable block", cx).with_schema(&SCHEMA);

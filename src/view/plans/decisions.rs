@@ -59,5 +59,7 @@ pub(super) fn write_decisions(page: &mut Page, plan: &Plan) {
 pub(crate) fn decision_text(plan: &Plan, rule: &RuleId) -> String {
     let notes: Vec<Note> = plan.decisions().filter(|note| note.rule == *rule).cloned().collect();
     let texts: Vec<String> = merged_notes(&notes).into_iter().map(|(text, _)| text).collect();
-    crate::view::terminal::words::sentence(&texts.join(". "))
+    let text = texts.join(". ");
+    let begins_with_name = plan.declared.members.iter().any(|member| text.starts_with(member.name.as_str()));
+    if begins_with_name { text } else { crate::view::terminal::words::sentence(&text) }
 }
