@@ -60,6 +60,7 @@ fn problem(spec: &str, dir: &Path) -> Option<String> {
         .stdin(Stdio::null())
         .env("QUORATE_VAR_etcd_password", "x")
         .env("QUORATE_VAR_sudo_password", "x")
+        .env("QUORATE_VAR_bucket", "backups")
         .env("QUORATE_VAR_backup_key", "age1g4hzlj454gmuuadq800sk8ugpx04lc0x7a8pszjrnq7u5a872cyqdg0cca")
         .args(["validate", "-no-color"])
         .output()

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Follows docs/how-to/production.md with the .deb, an S3 store and Prometheus: h1 to h3 are the members, h4 is the controller, and h5
 # the spare host. It then stops the backups, loses a member and upgrades, and checks which alerts fire. For that, it shortens the
-# schedules, and each minute of the rules to half a second.
+# schedules, and the rules that wait for minutes: each becomes half a second.
 # runs: first
 . "$(dirname "$0")/../../../prelude.sh"
 use_support s3
@@ -37,7 +37,12 @@ add_blocks() { as_account "sed -i '\$d' cluster.hcl && cat >>cluster.hcl && echo
 query() { "${IN_NET[@]}" curl -fsS -m 5 --noproxy '*' http://127.0.0.1:9090/api/v1/query --data-urlencode "query=$1"; }
 # names QUERY: prints the names of those alerts, and their members.
 names() { query "$1" | jq -r '[.data.result[].metric | [.alertname, .member // empty] | join(":")] | unique | join(" ")'; }
-pages_are() { sleep 1 && names 'ALERTS{alertstate="firing",severity="critical"}' | grep -Fx "$1"; }
+pages_are() {
+  sleep 1
+  query 'ALERTS or quorate_drift_up' | jq -c '.data.result[] | [.metric[], .value[1]]' >"$WORK/alerts"
+  names 'ALERTS{alertstate="firing",severity="critical"}' | grep -Fx "$1"
+}
+has_logged() { as_account 'quorate backup list' | grep "revisions\\? .*\\b$(lab_etcdctl get x -w json | jq .header.revision)\$"; }
 is_quiet() { sleep 1 && query 'quorate_drift_up == 1 unless on (cluster) quorate_drift_finding' | jq -e '.data.result != []' && pages_are ""; }
 
 start_prometheus() {
@@ -45,12 +50,15 @@ start_prometheus() {
   tools=$("$TESTS/fixtures/prometheus-tools") || skip_for_now "Prometheus cannot be installed"
   mkdir "$dir"
   on_host h4 cat "$(page_text "$page" | grep -o '/usr/share/doc/[^`]*yaml')" |
-    awk '$1 == "for:" && $2 ~ /[mh]$/ { sub(/for: .*/, "for: " int($2 * ($2 ~ /h/ ? 60 : 1) / 2) "s") } 1' >"$dir/alerts.yaml"
+    awk '$1 == "for:" && $2 ~ /m$/ { sub(/for: .*/, "for: " int($2 / 2) "s") } 1' >"$dir/alerts.yaml"
   { block scrape_configs && echo 'global: {scrape_interval: 1s, evaluation_interval: 1s}'; } >"$dir/prometheus.yml"
   "${IN_NET[@]}" "$tools/prometheus" "--config.file=$dir/prometheus.yml" "--storage.tsdb.path=$dir/data" \
     --web.listen-address=127.0.0.1:9090 >"$dir/log" 2>&1 </dev/null &
   on_exit stop_child $!
+  on_exit show_monitoring
 }
+# The runner shows this only after a failure.
+show_monitoring() { cat "$WORK/alerts" && on_host h4 'journalctl -o cat -n 8 -u "quorate-*"'; }
 
 run_expect 0 "$REPO/.ci/package" --out "$WORK/dist" --binary "$QUORATE" deb
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
@@ -78,26 +86,29 @@ block 'state "s3"' | as_account 'cat >state.hcl'
 # The lab cannot reach etcd's releases.
 tar -C "$WORK" -ch releases | on_host h4 tar -C $home -x
 echo "release { url = \"file://$home/releases/etcd-v\${version}-linux-\${arch}.tar.gz\" }" | add_blocks
-follow account "state migrate"
+follow account "quorate backup"
 
 log "the services and Prometheus"
 follow root "systemctl enable"
 start_prometheus
+lab_etcdctl put /app/config original >/dev/null
+wait_for 60 "the change log has the write" has_logged
 wait_for 90 "Prometheus has a check without findings" is_quiet
-on_host h4 "sed -i 's/=1h/=10s/; s/=5m/=2s/' /etc/default/quorate-prod && systemctl restart quorate-{backup,maintain}@prod"
-as_account "sed -i 's/\"3h\"/\"40s\"/' cluster.hcl"
+on_host h4 "sed -i 's/=5m/=3s/' /etc/default/quorate-prod && systemctl restart quorate-maintain@prod"
 
 log "the backups stop, and a member is lost"
 on_host h4 systemctl stop quorate-backup@prod
 on_host h3 systemctl stop etcd
-wait_for 60 "the lost member pages" pages_are QuorateDriftCritical:h3
+as_account "sed -i 's/\"3h\"/\"30s\"/' cluster.hcl"
+wait_for 50 "all three page" pages_are "QuorateBackupsStopped QuorateDriftCritical:h3 QuorateRecorderStopped"
 on_host h3 systemctl start etcd
-wait_for 90 "the backups and the recorder page" pages_are "QuorateBackupsStopped QuorateRecorderStopped"
 on_host h4 systemctl start quorate-backup@prod
+wait_for 50 "only the old backup pages" pages_are QuorateBackupsStopped
+as_account "sed -i 's/\"30s\"/\"3h\"/' cluster.hcl"
 wait_for 90 "all alerts are resolved" is_quiet
 
 log "an upgrade pages nobody"
-as_account "sed -i 's/\"40s\"/\"3h\"/; s/\"3.5.37\"/\"3.6.18\"/' cluster.hcl"
+as_account "sed -i 's/\"3.5.37\"/\"3.6.18\"/' cluster.hcl"
 began=$SECONDS
 follow account "quorate apply"
 lab_at_version 3.6.18
@@ -106,10 +117,9 @@ assert_output "" "the pages" names "count_over_time(ALERTS{alertstate=\"firing\"
 
 log "the drill"
 lab_etcdctl put /app/config "after the upgrade" >/dev/null
-has_logged() { as_account 'quorate backup list' | grep "revisions\\? .*$(lab_etcdctl get x -w json | jq .header.revision)\$"; }
 wait_for 60 "the change log has the write" has_logged
 follow account "mkdir ../drill"
-as_account "sed -i '/member \"h[23]\"/d; s/10.77.0.11/10.77.0.15/' ../drill/cluster.hcl && cat >../drill/key.txt" <"$WORK/key.txt"
+as_account "sed -i '/member \"h[23]\" {\$/,/^  }/d; s/10.77.0.11/10.77.0.15/' ../drill/cluster.hcl && cat >../drill/key.txt" <"$WORK/key.txt"
 follow account -as-copy
 assert_output "after the upgrade" "the copy's value" host_etcdctl h5 get --print-value-only /app/config
 follow account "destroy -copy"

@@ -142,8 +142,8 @@ examples() {
   [[ ${#names[@]} -gt 5 ]] || fail "too few metrics in the examples: ${names[*]}"
   for name in "${names[@]}"; do
     grep -qF "\`$name\`" "$REPO/docs/reference/commands.md" || fail "the metric $name is not documented"
-    # hosts/maintenance/yield.sh checks those of maintenance.
-    [[ $name =~ ^quorate_(certificate|maintenance)_|_muted$ ]] || get /metrics | grep -qE "^# TYPE $name gauge" || fail "the metric $name is not exported"
+    # hosts/maintenance/yield.sh checks those of maintenance, and prometheus.sh those of certificates and backups.
+    [[ $name =~ ^quorate_(backup|certificate|maintenance)_|_muted$ ]] || get /metrics | grep -qE "^# TYPE $name gauge" || fail "the metric $name is not exported"
   done
 }
 
