@@ -17,9 +17,10 @@ block() {
     { lines = lines $0 "\n" }')
   [[ -n $found ]] || fail "$page has no block with '$1'" >&2
   sed -E "s/10\.0\.0\./10.77.0./g; s/example-etcd/quorate/; s/age1[a-z0-9]+/${RECIPIENT:-}/; s/KEY_ID/dummy/; s/SECRET/dummy-secret/
-    s|https://s3.example.com|http://10.77.0.1:${S3_PORTS[0]}|" <<<"$found"
+    s|ssh-ed25519 [^\"]*|${SIGNER:-}|; s|https://s3.example.com|http://10.77.0.1:${S3_PORTS[0]}|" <<<"$found"
 }
-as_account() { on_host h4 "sudo -Hu quorate env -C $home/prod AWS_EC2_METADATA_DISABLED=true bash -ec $(printf %q "$1")"; }
+account_shell=$(page_text "$page" | sed -n 's/^    \(sudo .* bash\)$/\1/p')
+as_account() { on_host h4 "$account_shell -ec $(printf %q "export AWS_EC2_METADATA_DISABLED=true; $1")"; }
 # follow root|account|here TEXT: runs a block. Where a command asks for approval, it gets that by its option.
 follow() {
   local commands
@@ -78,6 +79,7 @@ for host in h1 h2 h3 h5; do on_host "$host" 'cat >>~deploy/.ssh/authorized_keys'
 block aws_access_key_id | as_account 'cat >~/.aws/credentials'
 follow here age-keygen
 RECIPIENT=$(age-keygen -y "$WORK/key.txt")
+SIGNER=$(as_account 'cut -d" " -f1,2 ~/signing-key.pub')
 
 log "the spec"
 follow account "quorate import"
