@@ -1,6 +1,7 @@
 //! Reads the databases of several members from their snapshots, which no client waits for.
 
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use futures_util::stream::{self, StreamExt};
 
@@ -8,8 +9,24 @@ use super::snapshot::CALL;
 use super::{BoltError, Client, EtcdError, KeysHash, SnapshotDb};
 use crate::units::{Bytes, Revision};
 
-/// More snapshots at once would only compete for the controller's link.
+/// From nearby members, more snapshots at once would only compete for the controller's link.
 const MAX_AT_ONCE: u64 = 2;
+/// A stream carries one window in each round trip. From this round trip on, that limits a snapshot more than most links do.
+const FAR: Duration = Duration::from_millis(20);
+
+impl Client {
+    /// Returns whether snapshots arrive sooner side by side.
+    pub(crate) async fn is_far(&self) -> bool {
+        // The first request may have to connect, or meet a busy member.
+        for _ in 0..2 {
+            let began = Instant::now();
+            if self.status().await.is_err() || began.elapsed() < FAR {
+                return false;
+            }
+        }
+        true
+    }
+}
 
 /// Called with a member's position in the list, the bytes received from it so far, and the size that it announced.
 pub(crate) type ReplicaProgress<'a> = &'a (dyn Fn(usize, Bytes, Bytes) + Send + Sync);
@@ -26,7 +43,7 @@ pub(crate) struct SnapshotSpace<'a> {
 
 impl SnapshotSpace<'_> {
     /// Returns how many snapshots fit, with a quarter of one to spare for growth.
-    fn capacity(self) -> u64 {
+    pub(crate) fn capacity(self) -> u64 {
         let Ok(stats) = rustix::fs::statvfs(self.dir) else { return 0 };
         let free = stats.f_bavail.saturating_mul(stats.f_frsize);
         free.saturating_sub(self.reserved.0 + self.size.0 / 4) / self.size.0.max(1)
@@ -40,7 +57,8 @@ pub(crate) async fn read_replicas<T: Send + 'static>(
     progress: ReplicaProgress<'_>,
     read: impl Fn(&SnapshotDb) -> Result<T, BoltError> + Copy + Send + 'static,
 ) -> Vec<Result<T, EtcdError>> {
-    let at_once = space.capacity().min(MAX_AT_ONCE);
+    let is_limited = clients.len() as u64 > MAX_AT_ONCE && !clients[0].is_far().await;
+    let at_once = space.capacity().min(if is_limited { MAX_AT_ONCE } else { clients.len() as u64 });
     let read_one = async |position: usize| {
         let client = clients[position];
         if at_once == 0 {

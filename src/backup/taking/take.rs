@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use super::programs::Release;
-use super::request::{Purpose, Request, V2Part, V3Part};
+use super::request::{Purpose, Request, V2Part, V3Compare, V3Part};
 use super::v2::{self, TakeOutcome};
 use super::v3;
 use super::v3_compare::LiveMember;
@@ -201,7 +201,9 @@ async fn take_parts(attempt: Attempt<'_>) -> Result<TakeOutcome<Parts>, BackupEr
     let mut parts = Parts::default();
     let mut saved = None;
     if let Some(part) = request.v3 {
-        let taken = v3::save(request, part, dir, arrival, &mut parts.checks).await?;
+        let compares_snapshots = attempt.release.is_some() && part.compare == V3Compare::Snapshots;
+        let witnesses = if compares_snapshots { attempt.witnesses } else { &[] };
+        let taken = v3::save(request, part, witnesses, dir, arrival, &mut parts.checks).await?;
         parts.v3 = Some(taken.content());
         saved = Some((part, taken));
     }

@@ -4,14 +4,14 @@ use std::io::{self, Read as _};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use tokio::sync::OnceCell;
+use tokio::sync::{OnceCell, SetOnce};
 
 use super::programs::{Release, deadline_for};
 use super::receive::{Received, receive};
 use super::request::{Progress, Request, V3Compare, V3Part};
 use super::test_restore::{Start, TestRestore};
 use super::v3_compare::{LiveMember, LiveSummary, ReadPlan, Verified};
-use super::witnesses::{self, MemberHashes, hash_witnesses};
+use super::witnesses::{self, EarlySnapshots, MemberHashes, hash_witnesses};
 use crate::backup::error::BackupError;
 use crate::backup::formats::checksum::Checksum;
 use crate::backup::formats::directory;
@@ -38,6 +38,8 @@ pub(in crate::backup) struct Saved {
     /// Every raft snapshot up to this index was on the member's disk, with its db, before this snapshot was taken.
     pub applied: RaftIndex,
     hash: OnceCell<Option<KeysHash>>,
+    /// The witnesses that have been read already.
+    witnessed: MemberHashes,
 }
 
 impl Saved {
@@ -54,10 +56,11 @@ impl Saved {
     }
 }
 
-/// Streams a snapshot into the directory.
+/// Streams a snapshot into the directory. `witnesses` are those whose snapshots it will be compared with.
 pub(in crate::backup) async fn save(
     request: &Request<'_>,
     part: V3Part,
+    witnesses: &[LiveMember<'_>],
     dir: &Path,
     arrival: Option<&Arrival>,
     checks: &mut Vec<Check>,
@@ -74,13 +77,21 @@ pub(in crate::backup) async fn save(
     }
     let path = dir.join(SNAPSHOT);
     let reported = AtomicU64::new(0);
+    let announced_size = SetOnce::new();
     let progress = |done: Bytes, of: Bytes| {
+        let _ = announced_size.set(of);
         if done == of || done.0 >= reported.load(Ordering::Relaxed) + PROGRESS_STEP {
             reported.store(done.0, Ordering::Relaxed);
             (request.progress)(Progress::Snapshot { done, of });
         }
     };
-    let Received { facts, checksum } = receive(client, &path, arrival, &progress).await?;
+    let own = async {
+        let received = receive(client, &path, arrival, &progress).await?;
+        let _ = announced_size.set(received.facts.size);
+        Ok::<_, BackupError>(received)
+    };
+    let early = async { Ok(EarlySnapshots::receive(witnesses, dir, *announced_size.wait().await).await) };
+    let (Received { facts, checksum }, early) = tokio::try_join!(own, early)?;
     checks.push(Check {
         what: "snapshot hash".to_owned(),
         result: format!("{} bytes, SHA-256 {} as sent by etcd", facts.size.0, facts.sha256),
@@ -94,7 +105,8 @@ pub(in crate::backup) async fn save(
     });
     let revision =
         SnapshotDb::read(&path, |db| Ok(db.revisions()?.current)).await.unwrap_or_default().max(min_revision);
-    Ok(Saved { facts, checksum, min_revision, revision, applied, hash: OnceCell::new() })
+    let witnessed = early.hash(revision).await;
+    Ok(Saved { facts, checksum, min_revision, revision, applied, hash: OnceCell::new(), witnessed })
 }
 
 /// A test restore that has passed.
@@ -140,7 +152,13 @@ pub(in crate::backup) async fn verify_by_restore(
     let summarize = async || follower.unwrap_or(source).summarize(part.compare, &plan).await;
     let read_live = async {
         Ok(match part.compare {
-            V3Compare::Snapshots => (None, hash_witnesses(witnesses, revision, (dir, size), request.progress).await),
+            V3Compare::Snapshots => {
+                let unread = witnesses.iter().filter(|witness| !saved.witnessed.contains_key(witness.name));
+                let unread: Vec<LiveMember<'_>> = unread.copied().collect();
+                let mut hashes = hash_witnesses(&unread, revision, (dir, size), request.progress).await;
+                hashes.extend(saved.witnessed.clone());
+                (None, hashes)
+            }
             V3Compare::HashKv | V3Compare::Digest => (Some(summarize().await), MemberHashes::new()),
         })
     };

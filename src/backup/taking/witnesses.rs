@@ -1,17 +1,47 @@
 //! Compares a snapshot with snapshots of other members, where `HashKV` would make their clients wait.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::path::Path;
 
 use super::request::Progress;
 use super::v3_compare::LiveMember;
 use crate::backup::formats::manifest::Check;
 use crate::erased::join_all;
-use crate::etcd::{Client, KeysHash, SnapshotSpace, hash_replicas};
+use crate::etcd::{Client, KeysHash, SnapshotDb, SnapshotSpace, hash_replicas};
 use crate::units::{Bytes, MemberName, Revision, listed};
 
 /// The members' keys at one revision, as their own snapshots have them.
 pub(crate) type MemberHashes = BTreeMap<MemberName, KeysHash>;
+
+/// The snapshots of distant witnesses, which were received beside the backup's own.
+#[derive(Default)]
+pub(super) struct EarlySnapshots(Vec<(MemberName, File)>);
+
+impl EarlySnapshots {
+    /// Call it once the source's snapshot has begun, so that these have all its revisions. Nearby witnesses are left for
+    /// [`hash_witnesses`], which reads them during the test restore.
+    pub async fn receive(witnesses: &[LiveMember<'_>], dir: &Path, size: Bytes) -> Self {
+        // The backup and its test restore come on top.
+        let space = SnapshotSpace { dir, size, reserved: Bytes(2 * size.0) };
+        if space.capacity() < witnesses.len() as u64 {
+            return Self::default();
+        }
+        let receive = async |witness: &LiveMember<'_>| {
+            witness.client.is_far().await.then_some(())?;
+            witness.client.linearizable_read().await.ok()?;
+            Some((witness.name.clone(), witness.client.temporary_snapshot(dir, &|_, _| ()).await.ok()?))
+        };
+        Self(join_all(witnesses.iter().map(receive)).await.into_iter().flatten().collect())
+    }
+
+    pub async fn hash(self, revision: Revision) -> MemberHashes {
+        let hash = async |(name, file)| {
+            Some((name, SnapshotDb::read_file(file, move |db| db.hash_keys(revision)).await.ok()??))
+        };
+        join_all(self.0.into_iter().map(hash)).await.into_iter().flatten().collect()
+    }
+}
 
 /// Leaves out a member that fails, or has compacted the revision.
 pub(super) async fn hash_witnesses(

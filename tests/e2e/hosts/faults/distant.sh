@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A distant host gets a whole turn at once. The member comes back if the controller vanishes in the middle of it, and no stop waits
-# for an open watch.
+# for an open watch. The snapshots of a large database come side by side, and still show a member that differs.
 . "$(dirname "$0")/../../../prelude.sh"
 use_support link
 
@@ -36,3 +36,20 @@ lab_at_version 3.6.18
 each_lab_host assert_no_timer
 assert_no_changes 3.6.18
 stop_writer distant
+
+rest_only_in_full_suite
+
+log "a large database, which differs on one member"
+host_etcdctl h1 put /app/config original >/dev/null
+"${IN_NET[@]}" "$LOAD" fill "${ENDPOINTS%%,*}" --prefix=/data/ --keys=60000 --value-size=50 --workers=8 >/dev/null
+sed -i '/^verify = /d' "$SPEC"/*.hclvars
+for host in h1 h2 h3; do
+  on_host "$host" "systemctl stop etcd && { [ $host != h3 ] || sed -i s/original/modified/g $DATA/member/snap/db; } && systemctl start etcd"
+  wait_for 30 "$host is back" host_etcdctl "$host" endpoint health
+done
+run_expect 2 quorate drift
+assert_contains "$OUT" "h3 has different data from h1 and h2"
+lab_etcdctl move-leader "$(host_etcdctl h3 endpoint status -w json | python3 -c 'import json, sys; print("%x" % json.load(sys.stdin)[0]["Status"]["header"]["member_id"])')" >/dev/null
+run_expect 0 quorate backup
+assert_contains "$OUT$ERR" "h3 has other data than the rest"
+assert_no_match "the backup has h3's data" -l modified "$(printf '%s\n' "$SPEC"/.quorate/backups/2* | tail -n 1)/snapshot.db"
