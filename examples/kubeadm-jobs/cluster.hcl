@@ -43,6 +43,9 @@ cluster "etcd" {
     defrag {}
   }
 
+  # With one or two nodes, the API server waits while a member is defragmented. This allows that:
+  # rollout { allow_downtime = true }
+
   # The name and internal address of each control-plane node, from `kubectl get nodes -o wide`.
   member "cp-1" { address = "10.0.0.11" }
   member "cp-2" { address = "10.0.0.12" }

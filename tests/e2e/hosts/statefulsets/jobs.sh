@@ -63,8 +63,9 @@ start_s3
 on_exit stop_child $!
 "${IN_NET[@]}" python3 -m http.server -b 10.77.0.1 -d "$RELEASES" 8080 >/dev/null 2>&1 &
 on_exit stop_child $!
-archive=$(cd "$RELEASES" && echo etcd-v3.5.37-linux-*.tar.gz)
-RELEASE_BLOCK="release {\n    url = \"http://10.77.0.1:8080/$archive\"\n    sha256 = \"$(sha256sum <"$RELEASES/$archive" | cut -c1-64)\"\n  }"
+digest=$(cat "$RELEASES"/etcd-v3.5.37-linux-*.tar.gz | sha256sum | cut -c1-64)
+url="http://10.77.0.1:8080/etcd-v\${version}-linux-\${arch}.tar.gz"
+RELEASE_BLOCK="release {\n    url = \"$url\"\n    sha256 = { \"3.5.37\" = \"$digest\" }\n  }"
 
 log "a StatefulSet"
 create_statefulset kv https "$WITH_PASSWORD"
@@ -82,7 +83,8 @@ delete_statefulset kv
 log "kubeadm's etcd"
 NAMESPACE=kube-system
 kubectl create configmap app --from-literal=config=original
-install_jobs kubeadm '/cp-[23]/d; s/cp-1/h1/; s/10.0.0.11/10.77.0.11/'
+# As if kubeadm had upgraded etcd since the spec was written.
+install_jobs kubeadm '/cp-[23]/d; s/cp-1/h1/; s/10.0.0.11/10.77.0.11/; s/# rollout/rollout/; s/3.5.37/3.4.45/'
 is_defragmented lab_etcdctl
 kubectl delete configmap app
 import_lab over-ssh
