@@ -24,7 +24,7 @@ use crate::view::progress::summary::RunSummary;
 use crate::view::progress::summary_text::summary_text;
 use crate::view::records::history::describe_ending;
 use crate::view::terminal::output::Output;
-use crate::view::terminal::page::{Style, paint};
+use crate::view::terminal::page::{Style, Tone, paint};
 
 /// Shorter waits get no line.
 const MIN_WAIT: Duration = Duration::from_secs(1);
@@ -186,6 +186,11 @@ impl Reporter {
             Sink::Live(live) => {
                 if let Some(states) = summary.as_ref().and_then(|summary| members::states_after(&summary.run, event)) {
                     live.show_states(&states);
+                }
+                // A log needs to say who has started which plan. At a terminal, that would only overflow the line.
+                if let (Some(_), Event::Journal(Line { entry: Entry::RunStarted { run, .. }, .. })) = (brief, event) {
+                    let text = format!("run {run} started");
+                    narration = vec![ProgressLine::Finished { tone: Tone::Strong, text, below: Vec::new() }];
                 }
                 narration.iter().for_each(|progress_line| live.show(progress_line));
             }

@@ -56,7 +56,7 @@ fn write_details(page: &mut Page, summary: &RunSummary, has_logs: bool) {
 fn write_overview(page: &mut Page, summary: &RunSummary) {
     write_availability(page, summary);
     for backup in summary.backups() {
-        row(page, "backup", format!("{} ({}, verified)", backup.dir, backup.size));
+        row(page, "backup", format!("{} ({}, verified)", backup.id, backup.size));
     }
     if !summary.rollback_points().is_empty() {
         let points = count(summary.rollback_points().len(), "rollback point");
@@ -371,7 +371,7 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
                     row(
                         page,
                         "continue",
-                        fix!("give {missing} a new `address` or set state = \"absent\", and run ", apply()),
+                        fix!("declare a new `address` or state = \"absent\" for {missing}, and run ", apply()),
                     );
                 }
                 _ if !not_back.is_empty() => {

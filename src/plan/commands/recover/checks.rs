@@ -346,7 +346,7 @@ pub fn ask_about_intact_quorum(survivors: &[Survivor<'_>], findings: &mut Findin
 
 /// Warns of a declared member that is not added back, because its host cannot be reached.
 pub fn warn_left_out(member: &Member, findings: &mut Findings) {
-    let text = Problem::observed("it is not added back, because its host cannot be reached")
-        .fix(fix!("Afterwards, give it a new `address` or set state = \"absent\", and run ", quorate!("apply")));
+    let text = Problem::observed("not added back, because the host cannot be reached")
+        .fix(fix!("Afterwards, declare a new `address` or set state = \"absent\", and run ", quorate!("apply")));
     findings.rule(PlanRule::LostMembers).member(&member.name).warn(text);
 }
