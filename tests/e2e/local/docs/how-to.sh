@@ -195,6 +195,8 @@ run_elsewhere drift#keep-a-manual-change
 run_elsewhere drift#known-flaws-of-a-release troubleshoot#stale-voters
 # local/identity/basic.sh, local/fleet/basic.sh and team.sh, and local/specs/inventory.sh
 run_elsewhere identity fleets
+# hosts/package/production.sh and hosts/statefulsets/jobs.sh
+run_elsewhere production kubernetes-jobs
 
 for page in "$REPO"/docs/how-to/*.md; do
   page=$(basename "$page" .md)
