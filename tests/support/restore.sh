@@ -70,3 +70,24 @@ assert_old_data_kept() {
       fail "the old data of $member was not kept"
   done
 }
+
+# held_in_staging ARG...: starts that restore in the background, and holds it once each member's data is restored beside the
+# old, before any member stops. `release_staging` lets it go on.
+held_in_staging() {
+  mkdir -p "$WORK/holding"
+  cat >"$WORK/holding/rm" <<SCRIPT
+#!/bin/sh
+for path; do :; done
+if [ "\${path##*/}" = snapshot.db ] && [ -d "\${path%/*}/data" ] && [ -e "$WORK/held" ]; then
+  echo \$\$ >>"$WORK/held"
+  while [ -e "$WORK/held" ]; do sleep 0.1; done
+fi
+exec $(type -P rm) "\$@"
+SCRIPT
+  chmod +x "$WORK/holding/rm"
+  : >"$WORK/held"
+  on_exit release_staging
+  PATH=$WORK/holding:$PATH in_background "$@" -auto-approve
+  wait_for 120 "the data of three members is restored" awk 'END { exit NR < 3 }' "$WORK/held"
+}
+release_staging() { rm -f "$WORK/held"; }

@@ -68,14 +68,11 @@ no_markers
 
 log "the last command of the restore brings back what it has replaced. A lock changes hands meanwhile"
 # shellcheck disable=SC2086 # the command and its argument
-in_background $way_back -auto-approve
-journal_reaches "$RUN" 1 "$(entry_of outcome lay-restored)"
-kill -STOP "$RUN"
-assert_no_match "the members were stopped too early for this test" stop-all "$(journal)"
+held_in_staging $way_back
 release_lock "$holder"
 take_lock late /jobs
 late=$CLIENT
-kill -CONT "$RUN"
+release_staging
 run_ended 0
 assert_output broken "the key that the first restore had replaced" value_of /route
 # A contender that has timed out leaves its key for two seconds.

@@ -66,12 +66,10 @@ a_disk_that_fills_up() {
   backup_now 3.4.23
   etcdctl3 put after/it x >/dev/null
   keys=$(own_v3 m1)
-  in_background restore -auto-approve -var release=3.4.23 "$BACKUP"
-  journal_reaches "$RUN" 1 "$(entry_of outcome lay-restored)"
-  kill -STOP "$RUN"
+  held_in_staging restore -var release=3.4.23 "$BACKUP"
   # Leave 30 MB free.
   head -c "$(($(df --output=avail -B1 "$SPEC/members/m2" | tail -n 1) - 30000000))" /dev/zero >"$SPEC/members/m2/fill"
-  kill -CONT "$RUN"
+  release_staging
   run_ended 1
   assert_contains "$(<"$WORK/run")" "the member was not stopped"
   assert_eq "$(running | wc -l)" 3 "running members with a full disk"
