@@ -2,8 +2,8 @@
 # Builds the manual as .github/workflows/manual.yml does. Checks its links, and those that Quorate prints or has printed.
 . "$(dirname "$0")/../../../prelude.sh"
 
-# Binaries and examples up to 0.3.0 name these. Add to the list at each release, and remove nothing.
-released=(docs/reference/spec.md docs/how-to/{rebuild,statefulsets,terraform,drift,maintain}.md
+# Binaries and examples up to 0.5.0 name these. Add to the list at each release, and remove nothing.
+released=(docs/reference/spec.md docs/how-to/{rebuild,statefulsets,terraform,drift,maintain,kubernetes-jobs}.md
   'docs/how-to/fleets.md#sweep-in-shards' 'docs/how-to/install.md#in-a-container')
 mapfile -t current < <(grep -rhoIE '\bdocs/[a-z0-9/.-]+\.md(#[a-z0-9_-]+)?' "$REPO"/{src,modules,examples} | sort -u)
 assert_contains "${current[*]}" docs/reference/spec.md
