@@ -57,6 +57,7 @@ run_expect 1 quorate recover -auto-approve
 assert_contains "$OUT$ERR" "-lost=h2 -lost=h3"
 run_expect 0 quorate recover -lost=h2 -lost=h3 -auto-approve -accept=revisions-go-back
 assert_contains "$OUT" "not added back"
+assert_contains "$OUT$ERR" "has quorum again, with only 2 of 3 members"
 assert_eq "$(host_etcdctl h1 member list | awk -F', ' '{ print $3, $4 }' | sort | xargs)" "h1 https://10.77.0.11:2380 h3 https://10.77.0.14:2380"
 assert_eq "$(host_etcdctl h1 get key --print-value-only)" adopted
 assert_contains "$(on_host h1 'cat /etc/etcd/*.y*ml')" "h1=https://10.77.0.11:2380,h3=https://10.77.0.14:2380"
