@@ -15,8 +15,9 @@ groups:
           summary: "etcd cluster {{ $labels.cluster }} cannot be checked"
           description: "The latest drift checks failed. Run quorate drift on the controller."
       - alert: QuorateLooksStopped
-        # Without checks, no other alert would fire. A service that has exited no longer exports metrics.
-        expr: time() - last_over_time(quorate_drift_looked_at_seconds[1d]) > 3600
+        # Without checks, no other alert would fire. A service that has exited no longer exports metrics, so this
+        # fires for a week, and for each controller, because two clusters may share a name. Silence one that you have retired.
+        expr: time() - last_over_time(quorate_drift_looked_at_seconds[7d]) > 3600
         labels:
           severity: critical
         annotations:
@@ -60,7 +61,10 @@ groups:
   - name: quorate-backups
     rules:
       - alert: QuorateBackupsStopped
-        expr: quorate_drift_finding{check="backup-recent"} > 0
+        expr: |
+          quorate_drift_finding{check="backup-recent"} > 0
+          or max without (alertname, alertstate, severity) (ALERTS{alertname="QuorateBackupsStopped",alertstate="firing"})
+            and on (cluster) quorate_drift_up == 0
         for: 20m
         labels:
           severity: critical
@@ -68,7 +72,10 @@ groups:
           summary: "the scheduled backups of etcd cluster {{ $labels.cluster }} have stopped"
           description: "Run quorate backup, and read the log of the service or job that should have."
       - alert: QuorateRecorderStopped
-        expr: quorate_drift_finding{check="log-current"} > 0
+        expr: |
+          quorate_drift_finding{check="log-current"} > 0
+          or max without (alertname, alertstate, severity) (ALERTS{alertname="QuorateRecorderStopped",alertstate="firing"})
+            and on (cluster) quorate_drift_up == 0
         for: 20m
         labels:
           severity: critical
@@ -97,7 +104,7 @@ groups:
           description: "A job was refused or has failed, or something is owed. Run quorate maintain on the controller."
       - alert: QuorateMaintenanceStopped
         # A round may reboot many hosts.
-        expr: time() - last_over_time(quorate_maintenance_checked_at_seconds[2d]) > 12 * 3600
+        expr: time() - last_over_time(quorate_maintenance_checked_at_seconds[7d]) > 12 * 3600
         labels:
           severity: warning
         annotations:

@@ -61,6 +61,22 @@ tests:
               summary: etcd cluster ended has not been checked for 1h 1m 0s
               description: "The timer, job or service that runs quorate drift has stopped, or its spec is invalid. Run quorate drift on the controller."
 
+  - name: a dead controller still pages on the next day, although another cluster has the same name
+    interval: 30m
+    input_series:
+      - series: quorate_drift_looked_at_seconds{cluster="etcd",instance="staging"}
+        values: "0+1800x60"
+      - series: quorate_drift_looked_at_seconds{cluster="etcd",instance="prod"}
+        values: "0 stale"
+    alert_rule_test:
+      - eval_time: 26h
+        alertname: QuorateLooksStopped
+        exp_alerts:
+          - exp_labels: { cluster: etcd, instance: prod, severity: critical }
+            exp_annotations:
+              summary: etcd cluster etcd has not been checked for 1d 2h 0m 0s
+              description: "The timer, job or service that runs quorate drift has stopped, or its spec is invalid. Run quorate drift on the controller."
+
   - name: a finding keeps firing while checks fail, and resolves when a check no longer finds it
     interval: 1m
     input_series:
@@ -258,6 +274,24 @@ tests:
             exp_annotations:
               summary: the change log of etcd cluster logged has stopped, or its store cannot be read
               description: "Read the log of the service that runs quorate backup -follow."
+
+  - name: stopped backups and a stopped recorder keep firing while checks fail
+    interval: 1m
+    input_series:
+      - series: quorate_drift_up{cluster="prod"}
+        values: "1x29 0x29 1x10"
+      - series: quorate_drift_finding{cluster="prod",check="backup-recent",severity="warning",member=""}
+        values: "1x29 stale"
+      - series: quorate_drift_finding{cluster="prod",check="log-current",severity="warning",member=""}
+        values: "1x29 stale"
+    promql_expr_test:
+      - eval_time: 59m
+        expr: count by (alertname) (ALERTS{alertname=~"Quorate(Backups|Recorder)Stopped",alertstate="firing"})
+        exp_samples:
+          - { labels: '{alertname="QuorateBackupsStopped"}', value: 1 }
+          - { labels: '{alertname="QuorateRecorderStopped"}', value: 1 }
+      - eval_time: 61m
+        expr: ALERTS{alertname=~"Quorate(Backups|Recorder)Stopped"}
 
   - name: fires if there has never been a check
     interval: 1m
