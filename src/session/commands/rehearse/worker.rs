@@ -332,10 +332,12 @@ fn version_steps(plan: &Plan) -> Vec<StepId> {
 /// Executes a plan, and stops once `pause_after` members have changed their version.
 async fn execute(
     session: &Session,
-    Planned { plan, live }: Planned,
+    Planned { mut plan, live }: Planned,
     pause_after: Option<usize>,
     phase: &mut Phase,
 ) -> Result<(), SessionError> {
+    // The clone is there to show what such a risk comes to.
+    plan.accept(&plan.open_rules());
     send(Message::Running(Box::new(plan.clone())));
     let (pause, stop) = watch::channel(None);
     let steps = version_steps(&plan);
