@@ -26,16 +26,25 @@ impl<F: Frontend> Change<'_, F> {
         Planned { plan, live }: Planned,
     ) -> Result<Ending, F::Error> {
         let stop = self.frontend.stop_signal()?;
-        let mut ending = self.run_plan(&plan, live, Completed::default(), stop.clone()).await?;
-        if ending == Ending::Succeeded {
-            ending = Box::pin(self.set_declared_users(&plan, stop.clone())).await?;
-        }
-        let may_owe = plan.client_urls.is_some() || plan.kind.restores() || plan.kind.recovers();
-        if ending != Ending::Succeeded || !may_owe {
+        let ending = self.run_plan(&plan, live, Completed::default(), stop.clone()).await?;
+        if ending != Ending::Succeeded {
             return Ok(ending);
         }
+        match Box::pin(self.set_declared_users(&plan, stop.clone())).await {
+            Ok(Ending::Succeeded) => self.tell_clients(&plan, stop).await,
+            Ok(ending) => Ok(ending),
+            // The members serve all the same, so their clients must find them.
+            Err(error) => self.tell_clients(&plan, stop).await.and(Err(error)),
+        }
+    }
+
+    async fn tell_clients(&self, plan: &Plan, stop: StopSignal) -> Result<Ending, F::Error> {
+        let may_owe = plan.client_urls.is_some() || plan.kind.restores() || plan.kind.recovers();
+        if !may_owe {
+            return Ok(Ending::Succeeded);
+        }
         let owed = self.frontend.show_planning(async |_| Box::pin(plan_owed_client_urls(self.observer)).await).await?;
-        let Some(Planned { plan, live }) = owed else { return Ok(ending) };
+        let Some(Planned { plan, live }) = owed else { return Ok(Ending::Succeeded) };
         self.frontend.report(ApplyProgress::Planned(&plan));
         Box::pin(self.run_plan(&plan, live, Completed::default(), stop)).await
     }
@@ -46,16 +55,15 @@ impl<F: Frontend> Change<'_, F> {
         if finished.fate_of(ClusterPart::Users) != Fate::AsDeclared || finished.way_back() == Some(WayBack::Rebuild) {
             return Ok(Ending::Succeeded);
         }
-        // The data is back in any case. Quorate's own password may have gone back with it.
-        let plan_or_warn = async |events: Events<'_>| {
-            Ok(plan_declared_users(self.planner, events).await.unwrap_or_else(|_| {
-                let text = Problem::observed("the users and roles are still those of the older data")
-                    .fix(fix!(quorate!("apply"), " says why, and sets the declared ones"));
+        // Quorate's own password may have gone back with the data.
+        let plan_users = async |events: Events<'_>| {
+            plan_declared_users(self.planner, events).await.inspect_err(|_| {
+                let text = Problem::observed("the data is back, but the users and roles are still those of that data")
+                    .fix(fix!("Resolve the error, and then set the declared ones with ", quorate!("apply")));
                 events(Event::notice(text));
-                None
-            }))
+            })
         };
-        let Some(Planned { plan, live }) = self.frontend.show_planning(plan_or_warn).await? else {
+        let Some(Planned { plan, live }) = self.frontend.show_planning(plan_users).await? else {
             return Ok(Ending::Succeeded);
         };
         self.frontend.report(ApplyProgress::Planned(&plan));
