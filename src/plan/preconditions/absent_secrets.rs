@@ -1,11 +1,9 @@
 //! Refuses a run that needs a secret which this machine does not have. Its plan can be made without.
 
-use crate::plan::model::{Kind, Plan, Refusal, StageSubject};
+use crate::plan::model::{AuthChange, ClusterOp, ClusterPart, Fate, Kind, Plan, Refusal, StageSubject};
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
 use crate::units::{Absent, Problem};
-
-const FIX: &str = "provide it, or run the command on a machine that has it";
 
 pub(crate) fn check(cluster: &Cluster, plan: &Plan) -> Result<(), Vec<Refusal>> {
     if let Some(absent) = cluster.certificates.as_ref().and_then(|policy| policy.absent_key())
@@ -13,11 +11,10 @@ pub(crate) fn check(cluster: &Cluster, plan: &Plan) -> Result<(), Vec<Refusal>> 
     {
         return Err(of_ca_key(absent));
     }
-    if let Some((user, absent)) = cluster.absent_passwords().next()
-        && may_set_users(plan)
-    {
+    if let Some((user, absent)) = cluster.absent_passwords().find(|(user, _)| may_set_password(plan, user)) {
         let observed = format!("this run may have to set the password of user {user:?}, but {absent}");
-        let problem = Problem::new("the users and roles must become as declared", observed).fix(FIX);
+        let problem = Problem::new("the users and roles must become as declared", observed)
+            .fix("provide it, or remove that user's `password` from the spec, which leaves any password as it is");
         return Err(PlanRule::AuthAsDeclared.refusal(problem));
     }
     Ok(())
@@ -25,7 +22,8 @@ pub(crate) fn check(cluster: &Cluster, plan: &Plan) -> Result<(), Vec<Refusal>> 
 
 pub(crate) fn of_ca_key(absent: &Absent) -> Vec<Refusal> {
     let observed = format!("signing certificates needs ca_key, but {absent}");
-    PlanRule::CaUsable.refusal(Problem::new("certificates are issued only with the CA's key", observed).fix(FIX))
+    let problem = Problem::new("certificates are issued only with the CA's key", observed);
+    PlanRule::CaUsable.refusal(problem.fix("provide it, or run the command on a machine that has it"))
 }
 
 fn signs(plan: &Plan) -> bool {
@@ -36,8 +34,18 @@ fn signs(plan: &Plan) -> bool {
         || plan.later_stages().any(|(subject, _)| is_about_certificates(subject))
 }
 
-/// A run that replaces the data is followed by one that sets the users, whose plan does not exist yet.
-fn may_set_users(plan: &Plan) -> bool {
-    matches!(plan.kind, Kind::Auth | Kind::Create | Kind::Restore | Kind::Rollback | Kind::Install)
+fn may_set_password(plan: &Plan, name: &str) -> bool {
+    let changes = plan.cluster_ops().flat_map(|operation| match operation {
+        ClusterOp::Auth(action) => action.changes.as_slice(),
+        _ => &[],
+    });
+    let mut users = changes.filter_map(|change| match change {
+        AuthChange::AddUser { user, .. } | AuthChange::SetPassword { user, .. } => Some(user),
+        _ => None,
+    });
+    // The plans that follow do not exist yet. A recovery does not wait for them, because its users are nearly always today's.
+    let is_followed_by_users = plan.kind == Kind::Create
         || plan.later_stages().any(|(subject, _)| subject == StageSubject::Users)
+        || (plan.fate_of(ClusterPart::Users) == Fate::AsDeclared && !plan.kind.recovers());
+    is_followed_by_users || users.any(|user| user == name)
 }

@@ -168,7 +168,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 Kind::Upgrade | Kind::Reconfigure | Kind::Downgrade | Kind::NothingToDo => format!("is at {to}"),
                 Kind::Backup => "is backed up".to_owned(),
                 Kind::Urls => "has its new URLs".to_owned(),
-                Kind::Auth => "has the declared users and roles".to_owned(),
+                Kind::Auth => "has the planned users and roles".to_owned(),
                 Kind::Tools => format!("has the tools of {to}"),
                 Kind::RepairHosts => "has had the planned repairs".to_owned(),
                 Kind::RestoreKeys => "has the restored keys".to_owned(),

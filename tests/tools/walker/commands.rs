@@ -75,7 +75,7 @@ impl Walk<'_> {
         let mut claims = ran.claims_of_success();
         // After a restore, a further run may set the declared users.
         if claims.len() > 1 {
-            claims.pop_if(|claim| claim.ends_with("has the declared users and roles."));
+            claims.pop_if(|claim| claim.ends_with("has the planned users and roles."));
         }
         let Some(claim) = claims.last() else { return Ok(()) };
         match self.versions().into_iter().find(|(_, version)| !claim.contains(version.as_str())) {

@@ -62,6 +62,10 @@ run_expect 0 quorate plan
 assert_contains "$OUT" "app-password cannot be read"
 run_expect 2 quorate drift
 assert_contains "$OUT" "1 check is unknown"
+run_expect 0 quorate backup
+as quorate:s3cret-admin put /app/later x >/dev/null
+run_expect 0 quorate restore -auto-approve latest
+assert_no_output "a key from after the backup" as app:s3cret-one get /app/later
 as quorate:s3cret-admin user delete app >/dev/null
 refused_for auth-as-declared "app-password cannot be read"
 assert_not_contains "$(as quorate:s3cret-admin user list)" app
