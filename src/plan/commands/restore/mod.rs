@@ -257,6 +257,9 @@ fn means(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<RestoreMean
         .expected("the declared version must be known to support restoring this backup")
         .fix(match into.as_slice() {
             [] => format!("restore it by hand; quorate knows no method for {what} from {}", backup.version.minor()),
+            into if backup.version.minor() > to.minor() => {
+                format!("declare a version in {}, or restore a backup of {} by its ID", into.join(", "), to.minor())
+            }
             into => format!("declare a version in {}", into.join(", ")),
         }),
     );
