@@ -31,16 +31,26 @@ pub(super) fn aging_dates(backups: &[StoredBackup]) -> Vec<Timestamp> {
     dates
 }
 
-/// Returns the backup with the data that the cluster has lost, if it has lost any. `backups` are its own, oldest first.
-pub(crate) fn before_loss(record: &IdentityRecord, backups: &[StoredBackup]) -> Option<String> {
+/// A backup that has more data than its cluster, by its ID.
+pub(crate) enum Ahead {
+    OfLoss(String),
+    /// The cluster has lost data, or was last observed before this backup.
+    OfLastObservation(String),
+}
+
+/// Returns the backup with the data that the cluster may have lost. `backups` are its own, oldest first.
+pub(crate) fn ahead(record: &IdentityRecord, backups: &[StoredBackup]) -> Option<Ahead> {
     let known: Vec<KnownBackup> = backups.iter().map(|backup| backup.manifest.known()).collect();
     // A run other than `backup` may not have read the backups before, and then has not noticed the loss.
     let mut record = record.clone();
     let observed = record.position.as_ref().and_then(|position| position.revision);
     known.iter().rev().for_each(|backup| record.merge_backup(backup));
     let recorded = record.position.as_ref().and_then(|position| position.revision);
-    let best = record.best_backup(known.iter())?;
-    (record.loss.is_some() || (observed.is_some() && recorded > observed)).then(|| best.id.clone())
+    let best = record.best_backup(known.iter())?.id.clone();
+    match record.loss {
+        Some(_) => Some(Ahead::OfLoss(best)),
+        None => (observed.is_some() && recorded > observed).then_some(Ahead::OfLastObservation(best)),
+    }
 }
 
 /// As in restic, keeps the newest backup of each of the last hours, days and weeks that have one, in UTC. Returns the

@@ -276,9 +276,10 @@ pub(in crate::session) fn needed_backups(
     for (backup, reason) in doubtful {
         needed.entry(backup.manifest.id).or_insert_with(|| why_not_counted(reason));
     }
-    if let Some(id) = scope.record.as_ref().and_then(|record| retention::before_loss(record, &taken)) {
-        needed.insert(id, "the last one from before the cluster lost data".to_owned());
-    }
+    needed.extend(scope.record.as_ref().and_then(|record| retention::ahead(record, &taken)).map(|ahead| match ahead {
+        retention::Ahead::OfLoss(id) => (id, "the last one from before the cluster lost data".to_owned()),
+        retention::Ahead::OfLastObservation(id) => (id, "it has newer data than the cluster was seen with".to_owned()),
+    }));
     for inherited in shared_with_other_branches(cluster, scope, &taken)? {
         let why = "it is from before a rebuild, and the other branch may still need it";
         needed.insert(inherited.manifest.id.clone(), why.to_owned());
