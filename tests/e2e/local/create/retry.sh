@@ -10,7 +10,7 @@ use_process_spec retry 'soak = "0s"' 'ready_timeout = "5s"'
 log "an address that this machine does not have"
 sed -i 's|http://127.0.0.1:|http://192.0.2.7:|' "$SPEC"/*.hcl
 assert_contains "$(cat "$SPEC"/*.hcl)" 192.0.2.7
-run_expect 1 quorate apply -auto-approve -var release=3.5.37
+run_expect 1 quorate apply -auto-approve -accept=open-to-network -var release=3.5.37
 assert_contains "$OUT" "exits at startup"
 
 log "the correct address"

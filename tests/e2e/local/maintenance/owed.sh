@@ -136,7 +136,7 @@ run_expect 0 quorate maintain -auto-approve
 
 log "a killed turn is finished a week later, also after the cluster was renamed"
 fragment
-controller_hook before_stop "touch draining; sleep 5" | declare_policy "-1 hour" "+2 hours"
+controller_hook before_stop "touch draining; while [ -e draining ] && [ ! -e drained ]; do sleep 0.1; done" | declare_policy "-1 hour" "+2 hours"
 in_background maintain -auto-approve
 is_out() { [[ -n $(taken_out) ]]; }
 wait_for 60 "the last hook runs" test -e "$SPEC/draining"
@@ -145,6 +145,7 @@ run_ended 137
 run_expect 2 quorate maintain -auto-approve
 assert_contains "$OUT" "a hook of the killed run may still be at work"
 is_out || fail "the turn was finished while its hook could still run"
+touch "$SPEC/drained"
 later $((87 * DAY + 5 * 3600))
 sed -i 's/^cluster "test"/cluster "renamed"/' "$SPEC/cluster.hcl"
 run_expect 0 quorate state mv test renamed

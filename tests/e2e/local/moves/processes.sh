@@ -44,7 +44,7 @@ stop_writer moves
 
 rest_only_in_full_suite
 start_writer kills "$(endpoints)"
-for effect in $(sample_every 2 prepare stop copy-data-dir rewrite-settings start); do
+for effect in $(sample_every 2 prepare-moves stop copy-data-dir rewrite-settings start); do
   log "killed at $effect, and then reverted"
   declare_dirs "m1 = \"$new\""
   killed_at "$(entry_of intent "$effect")" 1 apply -auto-approve

@@ -100,7 +100,9 @@ upgraded() {
     wait_for 30 "$member responds" responds "$member"
   done
   etcdctl3 put kept yes >/dev/null
-  run_expect 0 import "-process=$SPEC/members" "-out=$spec" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
+  # The spec owns all options of plain processes, and import says that it leaves these out.
+  run_expect 2 import "-process=$SPEC/members" "-out=$spec" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
+  assert_contains "$OUT" "the plan has changes"
   sed -i 's/^  version = .*/  version = "3.6.18"\n  rollout {\n    settings = "rewrite"\n    soak = "0s"\n  }/' "$spec"
   run_expect 0 "$QUORATE" "-chdir=$WORK/upgraded" validate
   run_expect 0 "$QUORATE" "-chdir=$WORK/upgraded" apply -auto-approve

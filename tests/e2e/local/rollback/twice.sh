@@ -26,6 +26,6 @@ for round in 1 2; do
   run_expect 0 quorate rollback -points -auto-approve -var "release=$new"
   runs_with "--experimental-snapshot-catchup-entries=${round}000"
   backup_now "$old"
-  restore "$old"
+  run_expect 0 quorate restore -auto-approve -var "release=$old" "$BACKUP"
   runs_with "--experimental-snapshot-catchup-entries=${round}000"
 done

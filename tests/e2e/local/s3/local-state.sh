@@ -31,8 +31,8 @@ age-keygen -o "$WORK/key" 2>/dev/null
 set_backup 'to = "vault"' "encrypt_to = [\"$(age-keygen -y "$WORK/key")\"]"
 take >/dev/null
 dir=$(take)
-assert_eq "$(find "$SPEC/vault" -type f -printf '%f\n' | sort | xargs)" \
-  "manifest.json manifest.json.sha256 setup.json setup.json.age snapshot.db.age v2.tar.gz.age" "the files after pruning"
+assert_eq "$(find "$SPEC/vault" -type f -printf '%f\n' | LC_ALL=C sort | xargs)" \
+  ".gitignore manifest.json manifest.json.sha256 setup.json setup.json.age snapshot.db.age v2.tar.gz.age" "the files after pruning"
 assert_no_match "plaintext on the controller" -rl 'v3 value' "$SPEC/vault" "$SPEC/.quorate"
 age-keygen -o "$WORK/other-key" 2>/dev/null
 run_expect 1 quorate backup verify all -age-key="$WORK/other-key"
