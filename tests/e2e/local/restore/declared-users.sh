@@ -54,11 +54,11 @@ only_the_current_password_works
 
 log "users that cannot be set are no success"
 backup_now 3.5.37
-for member in m1 m2 m3; do stop_manually "$member" && rm -r "$SPEC/members/$member/data/member"; done
-sed -i 's/"own-secret"/"invented"/; s/"current"/"rotated"/' "$SPEC/cluster.hcl"
-run_expect 1 quorate restore -auto-approve "$BACKUP"
+m1_etcdctl --user quorate:own-secret role add undeclared
+sed -i 's/\["app"\]/["app", "undeclared"]/; s/"current"/"rotated"/' "$SPEC/cluster.hcl"
+run_expect 1 quorate restore -auto-approve -restore-users "$BACKUP"
 assert_contains "$OUT$ERR" "the data is back, but"
 only_the_current_password_works
-sed -i 's/"invented"/"own-secret"/' "$SPEC/cluster.hcl"
+m1_etcdctl --user quorate:own-secret role add undeclared
 run_expect 0 quorate apply -auto-approve
 run_expect 0 m1_etcdctl --user app:rotated get /app/key
