@@ -99,7 +99,7 @@ fn find(subject: &Subject<'_>, facts: &MemberFacts, compared: Option<&Compared>)
     for name in dropped {
         if name == retention::RETENTION && has_default {
             expect(name, compaction::DEFAULT_RETENTION, Reference::Dropped);
-        } else if !places_member(name) && (keeps_minor || !is_left_to_a_person(name, knowledge)) {
+        } else if !places_member(name, knowledge) && (keeps_minor || !is_left_to_a_person(name, knowledge)) {
             expect(name, "", Reference::Dropped);
         }
     }
@@ -170,17 +170,18 @@ fn choose_reverts<'c>(
 
 /// Whether the option says where the member is, or how it proves that. These change only in stages that keep the members
 /// connected, and never by a revert.
-fn places_member(name: &str) -> bool {
+fn places_member(name: &str, knowledge: &Knowledge) -> bool {
     const OF_TLS: [&str; 6] = ["cert-file", "key-file", "ca-file", "crl-file", "client-cert-auth", "auto-tls"];
     is_reserved_option(name)
         || is_data_location(name)
         || name == "listen-client-http-urls"
+        || knowledge.flag(name).is_some_and(|flag| matches!(flag.replacement, Some(Replacement::Url(_))))
         || OF_TLS.iter().any(|suffix| name.ends_with(suffix))
 }
 
 /// Also true for other URLs, which probes may use, and for the options that an upgrade or a downgrade sets by itself, because the cluster needs them.
 fn is_left_to_a_person(name: &str, knowledge: &Knowledge) -> bool {
-    places_member(name)
+    places_member(name, knowledge)
         || name.ends_with("-urls")
         || name == ARCH_OPTION
         || v2_api_option(knowledge) == Some(name)

@@ -14,6 +14,13 @@ with_options() {
   printf '%s\n' "$@" >>"$SPEC/members/$member/args"
   start_manually "$member"
   wait_for 30 "$member responds with its new options" responds "$member"
+  keep_edits "$member"
+}
+# keep_edits MEMBER: accepts the manual changes, which an apply would otherwise revert.
+keep_edits() {
+  local version
+  version=$("$SPEC/members/$1/etcd" --version | awk 'NR == 1 { print $NF }')
+  wait_for 30 "the edits are accepted" quorate apply -refresh-only -auto-approve -var "release=$version"
 }
 args() { cat "$SPEC/members/$1/args"; }
 argv() { tr '\0' '\n' <"/proc/$(pid_of "$1")/cmdline" | tail -n +2; }
@@ -62,6 +69,7 @@ in_a_config_file() {
   printf '%s\n' "--config-file=$config" "--data-dir=$SPEC/members/$member/data" >"$SPEC/members/$member/args"
   start_manually "$member"
   wait_for 30 "$member responds" responds "$member"
+  keep_edits "$member"
 }
 
 # This rollback removes a member from the cluster and adds it again, which must also restore its options file.
@@ -69,18 +77,21 @@ from_2_3_to_3_0() {
   local TO=3.0.17 before member peer client
   use_process_spec from_2_3 'soak = "0s"' 'verify = "hash"' 'v2_settle = "0s"'
   apply 2.3.8
-
-  # The flag names from etcd 0.4. m1 has all four, and m2 only the advertised addresses, which imply the listen
-  # addresses.
-  for member in m1 m2; do
-    peer=$(sed -n 's|^--listen-peer-urls=http://||p' "$SPEC/members/$member/args") client=$(endpoint "$member")
-    sed -i -E '/-(client|peer)-urls=/d' "$SPEC/members/$member/args"
-    printf '%s\n' "--peer-addr=$peer" "--addr=${client#*//}" >>"$SPEC/members/$member/args"
-    [[ $member == m2 ]] || printf '%s\n' "--peer-bind-addr=$peer" "--bind-addr=${client#*//}" >>"$SPEC/members/$member/args"
-  done
   for member in m1 m2 m3; do
     with_options "$member" --experimental-v3demo "--experimental-gRPC-addr=127.0.0.1:$("$TESTS/tools/free-ports" 1)" \
       --experimental-auto-compaction-retention=1
+  done
+
+  # The flag names from etcd 0.4. m1 has all four, and m2 only the advertised addresses, which imply the listen
+  # addresses. Nobody has accepted these edits, but a member must keep its addresses.
+  for member in m1 m2; do
+    peer=$(sed -n 's|^--listen-peer-urls=http://||p' "$SPEC/members/$member/args") client=$(endpoint "$member")
+    stop_manually "$member"
+    sed -i -E '/-(client|peer)-urls=/d' "$SPEC/members/$member/args"
+    printf '%s\n' "--peer-addr=$peer" "--addr=${client#*//}" >>"$SPEC/members/$member/args"
+    [[ $member == m2 ]] || printf '%s\n' "--peer-bind-addr=$peer" "--bind-addr=${client#*//}" >>"$SPEC/members/$member/args"
+    start_manually "$member"
+    wait_for 30 "$member responds" responds "$member"
   done
   GONE=(addr bind-addr peer-addr peer-bind-addr experimental-v3demo experimental-gRPC-addr experimental-auto-compaction-retention)
   refused_with "${GONE[@]/#/--}"
