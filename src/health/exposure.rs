@@ -177,6 +177,8 @@ pub(crate) fn is_met(condition: &FlawCondition, member: &SurveyedMember<'_>, sur
     let value_of = |name: &str| Some(member.facts()?.option(name)?.value.as_str());
     match condition {
         FlawCondition::Always => Some(true),
+        // The users of the v2 API are others.
+        FlawCondition::Auth if version_of(member).is_some_and(|version| version.minor().major() < 3) => Some(false),
         FlawCondition::Auth => survey.serving().find_map(|(_, etcd)| etcd.auth_enabled),
         FlawCondition::OneMember => Some(member_list()?.iter().filter(|entry| !entry.is_learner).count() == 1),
         FlawCondition::Tls => {
