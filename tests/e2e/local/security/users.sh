@@ -78,10 +78,8 @@ converge
 
 rest_only_in_full_suite
 
-log "a restore from before authentication"
+log "a restore from before authentication leaves it on"
 run_expect 0 quorate restore -auto-approve "$(quorate backup list -json | jq -r '[.backups[].id] | min')"
-assert_contains "$(tr -s ' \n' ' ' <<<"$OUT")" "if authentication was off then"
-converge
 run_expect 1 lab_etcdctl get /app/x
 
 log "quorate does not lock itself out"

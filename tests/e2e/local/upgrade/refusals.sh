@@ -136,6 +136,7 @@ listens_on_a_name() {
   fi
   # Quorate never creates a member that listens on a name.
   use_process_spec named "address = \"$name\""
+  accept open-to-network
   apply 3.1.20
   run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
   # Reconfigure the members manually.
