@@ -81,7 +81,7 @@ run_expect 0 quorate backup -json -var release=$new
 backup=$(jq -r 'select(.type == "backup") | .backup.id' "$WORK/OUT")
 ask put key after >/dev/null
 on_host h1 "install -m 600 /etc/hostname $disk/roots-file"
-run_expect 0 quorate restore -auto-approve -var release=$new "$backup"
+run_expect 0 quorate restore -auto-approve -accept=revisions-go-back -var release=$new "$backup"
 assert_eq "$(ask get key --print-value-only)" before "the key after the restore"
 assert_eq "$(on_host h1 "find $disk/ ! -user etcd")" $disk/roots-file "files that are not etcd's"
 assert_eq "$(roots_files)" "$before" "root's files after a restore"

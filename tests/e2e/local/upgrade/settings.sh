@@ -62,7 +62,8 @@ in_a_config_file() {
   local member=$1 config=$SPEC/members/$1/etcd.yml
   shift
   stop_manually "$member"
-  { sed -n -e 's/^--\([a-z-]*\)=\([0-9]*\)$/\1: \2 # was an argument/p' -e t -e 's/^--\([a-z-]*\)=\(.*\)$/\1: "\2" # was an argument/p' \
+  { sed -n -e /^--auto-compaction-retention=/d \
+    -e 's/^--\([a-z-]*\)=\([0-9]*\)$/\1: \2 # was an argument/p' -e t -e 's/^--\([a-z-]*\)=\(.*\)$/\1: "\2" # was an argument/p' \
     "$SPEC/members/$member/args" && printf '%s\n' "$@"; } >"$config"
   chmod 640 "$config"
   # --data-dir is only for the fake binary, which looks for it. etcd ignores flags when it has a config file.
