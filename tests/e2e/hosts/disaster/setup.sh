@@ -39,8 +39,9 @@ cp "$LAB_DIR/pki/ca.crt" "$SPEC/ca.pem"
 sed -i 's/^  rollout {$/&\n    allow_downtime = true/' "$SPEC/cluster.hcl"
 add_to_cluster 'certificates {\n    ca_cert = file("new-ca.pem")\n    ca_key = file("new-ca-key.pem")\n    trust = [file("ca.pem")]\n  }'
 run_expect 0 quorate apply -auto-approve
+run_expect 0 quorate apply -auto-approve -accept=ca-new-to-clients
 sed -i '/ trust = /d' "$SPEC/cluster.hcl"
-run_expect 0 quorate apply -auto-approve
+run_expect 0 quorate apply -auto-approve -accept=ca-withdrawn
 run_expect 0 quorate cert client app
 CURL_TLS=(--cacert "$SPEC/new-ca.pem" --cert "$SPEC/app.pem" --key "$SPEC/app-key.pem")
 assert_no_match "a key is stored in the clear" -r 'PRIVATE KEY' "$SPEC.store" -l

@@ -50,6 +50,7 @@ log "a move names what still needs the old disk"
 change_version "$new"
 each_lab_host on_host_first 'cd /etc/systemd/system && mkdir -p etcd.service.d && cd etcd.service.d &&
   printf "[Unit]\nAfter=mnt-old.mount\nAssertPathIsMountPoint=/mnt/old\n" >disk.conf && systemctl daemon-reload'
+run_expect 0 quorate apply -refresh-only -auto-approve
 declare_data_dir /mnt/fast/etcd
 
 log "clean removes the copy of a move that was given up"
@@ -75,4 +76,5 @@ on_host h2 'sed -i s/Sec=1/Sec=0/ /etc/systemd/system/etcd.service.d/short.conf 
 run_expect 0 quorate restore -auto-approve "$backup"
 only_new_clients_are_served "$old"
 each_lab_host assert_runs_in /mnt/fast/etcd /mnt/fast/etcd/member/wal
+run_expect 0 quorate apply -refresh-only -auto-approve
 run_expect 0 quorate plan -detailed-exitcode
