@@ -57,8 +57,8 @@ assert_contains "$OUT" '"check":"options-at-next-start"'
 run_expect 1 quorate apply -auto-approve
 assert_contains "$ERR" "(option-removed)"
 sed -i 's/settings = "keep"/settings = "rewrite"/' "$SPEC/cluster.hcl"
-apply_spec
-assert_contains "$APPLIED" "Ansible manages"
+run_expect 0 quorate apply -auto-approve
+assert_contains "$OUT" "Ansible manages"
 run_expect 0 on_host h2 'systemctl restart etcd'
 wait_for 20 "the cluster is well" quorate status
 

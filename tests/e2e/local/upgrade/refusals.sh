@@ -147,6 +147,7 @@ listens_on_a_name() {
     start_manually "$member"
     wait_for 20 "$member responds again" responds "$member"
   done
+  wait_for 30 "the edits are accepted" quorate apply -refresh-only -auto-approve -var release=3.1.20
   wait_for 30 "all members agree on the leader" nothing_to_do 3.1.20
   refused 3.2.32 listen-urls-are-ips "http://$name:" m1 m2 m3
   # 3.2 makes an exception for localhost.
