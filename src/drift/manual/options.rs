@@ -7,7 +7,7 @@ use crate::diff::obsolete::v2_api_option;
 use crate::diff::options::{describe, differs};
 use crate::drift::{Check, Input};
 use crate::erased::CollectMap as _;
-use crate::facts::inventory::{MemberFacts, OptionSource};
+use crate::facts::inventory::{BOOTSTRAP_OPTIONS, MemberFacts, OptionSource};
 use crate::facts::reverts::Reverts;
 use crate::health::{Judged, NotMade};
 use crate::knowledge::{Knowledge, Replacement, Rung};
@@ -20,6 +20,8 @@ use crate::settings::{FEATURE_GATES, gates, live};
 use crate::spec::is_reserved_option;
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::{Fix, HIDDEN, Problem, Timestamp, fix, quorate};
+
+const CLUSTER_STATE: &str = "initial-cluster-state";
 
 struct OptionChange {
     /// Empty if the option should not be set.
@@ -116,11 +118,19 @@ fn since_baseline(Compared { then, now }: &Compared, facts: &MemberFacts, knowle
     // Options that were changed together with the version may be ones that it needs.
     let running = facts.binary.version.as_ref();
     let has_same_minor = then.binary.as_ref().zip(running).is_none_or(|((then, _), now)| then.minor() == now.minor());
+    // A member that has joined again runs with options for that one start. Behind a wrapper, no others can be read.
+    let joins =
+        |options: &BTreeMap<String, String>| options.get(CLUSTER_STATE).is_some_and(|state| state == "existing");
+    let is_configuration_read = facts.next_start.as_ref().is_some_and(|next| !next.options.is_empty());
+    let has_rejoined = joins(&now.options) && !joins(&then.options) && !is_configuration_read;
     let mut changes = Changes::new();
     for name in then.options.keys().chain(now.options.keys()) {
         let wanted = then.options.get(name).cloned().unwrap_or_default();
         let found = now.options.get(name).cloned();
         if found.as_deref().unwrap_or_default() == wanted || was_unread(name) {
+            continue;
+        }
+        if has_rejoined && BOOTSTRAP_OPTIONS.contains(&name.as_str()) {
             continue;
         }
         let is_known = wanted.is_empty() || running.is_some_and(|version| knowledge.has_flag(name, version));
