@@ -134,9 +134,9 @@ upgraded() {
 fixed_creation() {
   on_host h1 mkdir -p /var/lib/etcd/lost+found
   cp "$SPEC/cluster.hcl" "$WORK/right.hcl"
-  sed -i 's/snapshot-count = 5000/snapshot-count = 5000, cipher-suites = "AES"/' "$SPEC/cluster.hcl"
+  sed -i 's/snapshot-count = 5000/snapshot-count = 5000, log-outputs = "\/no\/such\/log"/' "$SPEC/cluster.hcl"
   run_expect 1 quorate apply -auto-approve -var release=3.5.37
-  assert_contains "$OUT" 'unexpected TLS cipher suite'
+  assert_contains "$OUT" 'exits at startup'
   cp "$WORK/right.hcl" "$SPEC/cluster.hcl"
   apply 3.5.37
 }

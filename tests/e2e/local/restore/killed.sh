@@ -12,13 +12,13 @@ accept revisions-go-back
 RANDOM=${QUORATE_SEED:=$RANDOM}
 echo "note: seed $QUORATE_SEED"
 
-# killed_at LINE VERSION: sends SIGKILL once the journal has LINE lines. Fails if the run finished first.
+# killed_at LINE VERSION [PATTERN]: sends SIGKILL once the journal has LINE such lines. Fails if the run finished first.
 killed_at() {
   local status=0 before
   before=$(journals)
   in_background restore -auto-approve -var "release=$2" "$BACKUP"
   [[ $(journals) -gt $before ]] || fail "restore started no run: $(tail "$WORK/run")"
-  journal_reaches "$RUN" "$1"
+  journal_reaches "$RUN" "$1" "${3:-}"
   kill -9 "$RUN" 2>/dev/null || true
   wait "$RUN" 2>/dev/null || status=$?
   [[ $status == 137 || $status == 0 ]] || fail "restore exited with $status: $(tail "$WORK/run")"
@@ -86,9 +86,9 @@ at_every_line() {
 # Members are started manually in the middle of a restore. Those that already have the restored data keep it. If they
 # are a quorum but not all members, they may have accepted writes, which are discarded only on explicit request.
 started_by_hand() {
-  local line
-  for line in $(sample 22 31); do
-    by_hand_after "$line"
+  local replaced
+  for replaced in $(sample 2 3); do
+    by_hand_after "$replaced"
     "$TESTS/cluster/stop" "$SPEC"
   done
 }
@@ -104,7 +104,7 @@ by_hand_after() {
   id=$BACKUP BACKUP=$WORK/moved-$1
   mv "$BACKUP_DIR" "$BACKUP"
   # The two cases kill it after the marker files are written: before and after the last member's data is replaced.
-  killed_at "$1" 3.1.20 || fail "the run finished before it was killed"
+  killed_at "$1" 3.1.20 "$(entry_of outcome replace-data)" || fail "the run finished before it was killed"
   BACKUP=$id
   # The run may have got past that line before it was killed.
   have_it=$(find "$SPEC"/members/m? -maxdepth 1 -name 'data.quorate-replaced-*' | wc -l)
