@@ -29,6 +29,8 @@ choose_repair() {
   done
   if loses_quorum; then
     REPAIR=(recover -auto-approve -accept=revisions-go-back "${GONE[@]/#/-lost=}")
+    # With room on their disks, the members could also be started.
+    [[ $FAULT != disk-full* ]] || REPAIR+=(-accept=quorum-has-data)
   else
     REPAIR=(apply -auto-approve "${BROKEN[@]/#/-replace=}")
   fi
