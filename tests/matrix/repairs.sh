@@ -15,6 +15,8 @@ import_spec() {
   [[ $AUTH != auth ]] || options+=(-etcd-user=root)
   run_quorate "$1" import "${options[@]}" "${@:2}"
   grep -q '^  rollout {$' "$SPEC/cluster.hcl" || add_to_spec 'rollout {\n  }'
+  # The hosts' files are their owner's, so a member that moves stays in the others' options.
+  add_to_spec 'accept = ["initial-cluster-outdated"]'
   # The timeouts only shorten a case that fails.
   sed -i 's/^  rollout {$/&\n    soak = "0s"\n    ready_timeout = "60s"\n    catch_up_timeout = "60s"/' "$SPEC/cluster.hcl"
 }
