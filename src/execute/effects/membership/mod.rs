@@ -224,15 +224,20 @@ impl<'t, 'w> Task<'t, 'w> {
 
     /// Stops a member that is started again at once. Returns a failure instead if its log is not safe for that.
     async fn stop_for_restart(&self, observer: &mut Observer<'_>) -> Result<Option<EffectResult>, ExecuteError> {
+        match self.clear_log(observer).await {
+            Ok(()) => self.stop(observer).await.map(|()| None),
+            Err(NotCleared(reason)) => Ok(Some(EffectResult::failed(&reason, Vec::new()))),
+        }
+    }
+
+    /// Makes the log safe for the member's next start, if the member serves.
+    async fn clear_log(&self, observer: &mut Observer<'_>) -> Result<(), NotCleared> {
         let observation = observer.observation(&[], false).await;
         let performer = self.performer;
         let is_this_member = |name: &MemberName| name == self.name;
-        match stale_voters::clear_logs(performer.world, performer.events, self.step.id, &observation, is_this_member)
+        stale_voters::clear_logs(performer.world, performer.events, self.step.id, &observation, is_this_member)
             .await
-        {
-            Ok(_) => self.stop(observer).await.map(|()| None),
-            Err(NotCleared(reason)) => Ok(Some(EffectResult::failed(&reason, Vec::new()))),
-        }
+            .map(drop)
     }
 
     /// Returns the paths that things were moved to.

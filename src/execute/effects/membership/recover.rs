@@ -68,7 +68,13 @@ impl Task<'_, '_> {
 
     /// Starts the member with `arguments`. Whatever happens, its next start is without them.
     pub(super) async fn force(&self, arguments: &[String], observer: &mut Observer<'_>) -> Performed {
-        let forced = self.start_alone(arguments, observer).await;
+        let mut forced = self.start_alone(arguments, observer).await;
+        // A static pod stops with the end of that start, which is before the restart could do this.
+        if let Ok(Forced::Kept(result @ EffectResult::Done { .. })) = &mut forced
+            && let Err(stale_voters::NotCleared(reason)) = self.clear_log(observer).await
+        {
+            *result = EffectResult::failed(&reason, Vec::new());
+        }
         let ended = self.member()?.runtime.end_joining().await;
         let forced = forced?;
         ended?;
