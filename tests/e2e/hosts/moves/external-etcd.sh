@@ -26,6 +26,7 @@ cp "$LAB_DIR/pki/ca.crt" "$SPEC/ca.pem"
 cp "$LAB_DIR/pki/ca.key" "$SPEC/ca-key.pem"
 declare_ca ca
 add_to_cluster "release { url = \"file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz\" }"
+add_to_cluster 'rollout { settings = "rewrite" }'
 add_to_cluster "hook \"client_urls\" { command = [\"./update-api-servers\", \"-F\", \"$LAB_DIR/ssh_config\", \"--\", \"h1\"] }"
 sed -i 's/^  member .*{$/&\n    state = "absent"/' "$SPEC/cluster.hcl"
 for host in h5 h6 h7; do declare_host "$host"; done
