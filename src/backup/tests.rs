@@ -116,7 +116,8 @@ impl Fixture {
     }
 
     fn assert_nothing_is_left(&self) {
-        let left: Vec<_> = std::fs::read_dir(&self.dir).into_iter().flatten().flatten().map(|e| e.path()).collect();
+        let entries = std::fs::read_dir(&self.dir).into_iter().flatten().flatten();
+        let left: Vec<_> = entries.map(|entry| entry.file_name()).filter(|name| name != ".gitignore").collect();
         assert!(left.is_empty(), "{left:?}");
     }
 }
