@@ -100,6 +100,7 @@ cp "$LAB_DIR/ssh_config" "$WORK/direct"
 ln -sf "$WORK/through-h3" "$SPEC/ssh_config"
 run_expect 1 quorate plan
 assert_contains "$ERR" "the login to the jump host"
+wait_for 30 "h3 logs the denial" has_denials h3 1
 assert_output 1 "denied logins" denials h3
 ln -sf "$WORK/direct" "$SPEC/ssh_config"
 for host in h1 h2 h3 h4; do assert_not_printed 'penalty' sshd_log "$host"; done
