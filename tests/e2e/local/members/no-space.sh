@@ -15,6 +15,7 @@ curl -fsS -m 5 "$(endpoint m1)/v3/maintenance/alarm" -d "{\"action\":\"ACTIVATE\
 
 log "replace a dead member and a live one"
 lose_data m3
+wait_for 30 "a read without m3" ctl m1 get key
 run_expect 0 quorate apply -auto-approve -replace=m2 -replace=m3
 assert_contains "$OUT" "this plan makes no room"
 
