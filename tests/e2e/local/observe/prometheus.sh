@@ -64,8 +64,10 @@ s/finding{severity="critical"} > 0/finding > 0/
 s/< 14 \*/<= 14 */
 s/< 14 \*/< 13 */
 s/gt \$value 0.0/gt $value -9999.0/
-s/last_over_time(\(.*\)\[1d\])/\1/
-s/\[1d\]/[1h]/
+s/last_over_time(\(.*\)\[7d\])/\1/
+s/\[7d\]/[1d]/
+/ALERTS{alertname="QuorateBackupsStopped"/,+1d
+/ALERTS{alertname="QuorateRecorderStopped"/,+1d
 /ALERTS{alertname="QuorateDriftCritical"}/d
 /ALERTS{alertname="QuorateDrift"}/d
 /ALERTS{alertname="QuorateDriftCritical"}/s/up == 0/up >= 0/
