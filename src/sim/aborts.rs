@@ -20,10 +20,13 @@ pub struct AbortCheck {
     latest: [Option<Transition>; MAX_MEMBERS],
     /// The members of which it has ended a process.
     has_stopped: [bool; MAX_MEMBERS],
+    /// The last process that each member has had when the run stopped it.
+    pid_at_stop: [u32; MAX_MEMBERS],
 }
 
 impl AbortCheck {
-    pub fn note_stop(&mut self, no: MemberNo, was_running: bool) {
+    pub fn note_stop(&mut self, no: MemberNo, was_running: bool, last_pid: u32) {
+        self.pid_at_stop[no] = last_pid;
         self.latest[no] = Some(Transition::Stop);
         self.has_stopped[no] |= was_running;
     }
@@ -54,7 +57,8 @@ impl ActiveRun<'_> {
                 Some(claim) if claim.starts_with("was not stopped") => !self.aborts.has_stopped[no],
                 Some(claim) if claim.starts_with("is down") => latest != Some(Transition::Start),
                 Some(claim) if claim.starts_with("is up") || claim.starts_with("was started") => {
-                    latest != Some(Transition::Stop)
+                    // A host that has the whole turn, or a restart timer, starts a member without another command.
+                    latest != Some(Transition::Stop) || world.members[no].next_pid > self.aborts.pid_at_stop[no]
                 }
                 // The others say that the outcome is open.
                 Some(_) => true,

@@ -88,7 +88,7 @@ impl ActiveRun<'_> {
             self.hand.finished[no] = false;
         }
         self.note_stop(no);
-        self.aborts.note_stop(no, pid.is_some());
+        self.aborts.note_stop(no, pid.is_some(), self.sim.world.members[no].next_pid);
         Ok(pid)
     }
 

@@ -443,3 +443,9 @@ fn the_report_of_an_abort_is_true_of_every_member() {
         }
     }
 }
+
+#[test]
+fn the_report_of_an_abort_is_true_of_a_member_that_has_started_without_the_run() {
+    let report = Trial { weather: Weather::Rough, checks_aborts: true, ..Trial::new(259) }.run();
+    assert!(report.broken.is_none(), "{:?}", report.broken);
+}
