@@ -170,10 +170,12 @@ impl Sim {
         }
     }
 
-    /// Repeats the command after the faults are over. If there were only crashes, the first attempt must finish.
+    /// Repeats the command after the faults are over. If there were only crashes, the first attempt that is not
+    /// suspended must finish.
     pub(super) fn change_until_done(&mut self, had_faults: bool) -> Result<(), Halt> {
-        let tries = if had_faults { super::MAX_ATTEMPTS } else { 1 };
-        for attempt in 0..tries {
+        let mut tries = 0;
+        for attempt in 0..super::MAX_ATTEMPTS {
+            tries += 1;
             self.world.advance(if attempt < 3 { 100 } else { 900 } * TICK);
             match self.apply_until_fresh()? {
                 Applied::NothingToDo | Applied::Ended(Ending::Succeeded) => {
@@ -195,6 +197,11 @@ impl Sim {
                     self.install_compatible_binaries();
                 }
                 Applied::Stale | Applied::Locked | Applied::Choices { .. } => {}
+            }
+            // A long copy suspends the controller in any weather. The member that its timer starts has fallen behind,
+            // and may need longer than `gate_timeout` to catch up.
+            if !had_faults && self.absence.suspensions == 0 {
+                break;
             }
         }
         self.world.violate("finishes", format!("the member list is not as declared after {tries} applies"));

@@ -449,3 +449,14 @@ fn the_report_of_an_abort_is_true_of_a_member_that_has_started_without_the_run()
     let report = Trial { weather: Weather::Rough, checks_aborts: true, ..Trial::new(259) }.run();
     assert!(report.broken.is_none(), "{:?}", report.broken);
 }
+
+/// The gates give up on the member that the timer has started, and the next `apply` finishes.
+#[test]
+fn work_is_finished_after_a_restart_timer_has_started_a_member_that_lags() {
+    let report = Trial { work: Work::Add, weather: Weather::Calm, history: true, ..Trial::new(74) }.run();
+    assert!(report.broken.is_none(), "{:?}", report.broken);
+    for event in ["the restart timer on its host started it", "not ready for the step"] {
+        assert!(report.history.iter().any(|line| line.contains(event)), "the seed no longer has `{event}`");
+    }
+    assert_eq!(report.counts.completed, 1);
+}
