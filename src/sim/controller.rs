@@ -85,6 +85,8 @@ pub struct Counts {
     pub replaced: u32,
     /// Changes of the member list that etcd proposed.
     pub list_changes: u32,
+    /// Copies of a data directory that took long, as that of a large database does.
+    pub long_copies: u32,
 }
 
 pub struct Sim {

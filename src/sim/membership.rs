@@ -170,12 +170,13 @@ impl Sim {
         }
     }
 
-    /// Repeats the command after the faults are over. If there were only crashes, the first attempt that is not
-    /// suspended must finish.
+    /// Repeats the command after the faults are over. If there were only crashes, the first attempt without a
+    /// long copy must finish.
     pub(super) fn change_until_done(&mut self, had_faults: bool) -> Result<(), Halt> {
         let mut tries = 0;
         for attempt in 0..super::MAX_ATTEMPTS {
             tries += 1;
+            let long_copies = self.counts.long_copies;
             self.world.advance(if attempt < 3 { 100 } else { 900 } * TICK);
             match self.apply_until_fresh()? {
                 Applied::NothingToDo | Applied::Ended(Ending::Succeeded) => {
@@ -198,9 +199,9 @@ impl Sim {
                 }
                 Applied::Stale | Applied::Locked | Applied::Choices { .. } => {}
             }
-            // A long copy suspends the controller in any weather. The member that its timer starts has fallen behind,
-            // and may need longer than `gate_timeout` to catch up.
-            if !had_faults && self.absence.suspensions == 0 {
+            // A copy may take long in any weather. Its member falls behind, and may need longer to catch up than the
+            // scenario's timeouts of a few seconds allow.
+            if !had_faults && self.counts.long_copies == long_copies {
                 break;
             }
         }

@@ -450,13 +450,13 @@ fn the_report_of_an_abort_is_true_of_a_member_that_has_started_without_the_run()
     assert!(report.broken.is_none(), "{:?}", report.broken);
 }
 
-/// The gates give up on the member that the timer has started, and the next `apply` finishes.
+/// The gates give up on a member that its restart timer or the run has started, and the next `apply` finishes.
 #[test]
-fn work_is_finished_after_a_restart_timer_has_started_a_member_that_lags() {
-    let report = Trial { work: Work::Add, weather: Weather::Calm, history: true, ..Trial::new(74) }.run();
-    assert!(report.broken.is_none(), "{:?}", report.broken);
-    for event in ["the restart timer on its host started it", "not ready for the step"] {
-        assert!(report.history.iter().any(|line| line.contains(event)), "the seed no longer has `{event}`");
+fn work_is_finished_after_a_long_copy_has_made_a_member_lag() {
+    for (seed, failure) in [(74, "gates (Before) failed"), (219, "gates (After) failed")] {
+        let report = Trial { work: Work::Add, weather: Weather::Calm, history: true, ..Trial::new(seed) }.run();
+        assert!(report.broken.is_none(), "seed {seed}: {:?}", report.broken);
+        assert!(report.history.iter().any(|line| line.contains(failure)), "seed {seed} no longer has `{failure}`");
+        assert_eq!(report.counts.completed, 1);
     }
-    assert_eq!(report.counts.completed, 1);
 }

@@ -380,6 +380,7 @@ impl SimMember<'_> {
         if !run.fenced[no] || !world.rng.percent(10) {
             return;
         }
+        run.sim.counts.long_copies += 1;
         let takes = world.rng.between(1, MAX_COPY_TIME / TICK) * TICK;
         world.members[no].watch.script_ends_at = world.now + takes;
         // A random fault would rarely meet such a script.
