@@ -24,7 +24,9 @@ use super::taking::request::{Progress, Purpose, Request};
 use super::taking::take::{self, HiddenBackup};
 use super::taking::v3_compare::LiveMember;
 use super::taking::witnesses::MemberHashes;
+use crate::backup::taking::stopped::{self, StoppedRequest};
 use crate::crypto::SigningKey;
+use crate::facts::identity::IdentityRecord;
 use crate::facts::origin::Doubts;
 use crate::facts::setup::ClusterSetup;
 use crate::spec::model::{BackupPolicy, StoreLocation};
@@ -185,12 +187,7 @@ impl Repository {
             let hidden = take::take_hidden(&Request { dir: &dir, ..request }, &witnesses, circumstances).await?;
             return Ok(PendingBackup { hidden, scratch: None, upload: None });
         }
-        // The manifest is not encrypted, so it must reveal nothing about single keys.
-        if let Some(position) = circumstances.record.as_mut().and_then(|record| record.position.as_mut())
-            && self.encoding.encrypts()
-        {
-            position.keys.clear();
-        }
+        self.hide_keys(&mut circumstances.record);
         let scratch = Arc::new(PartDir::temporary(scratch)?);
         let request = Request { dir: scratch.path(), ..request };
         let mut upload = None;
@@ -208,6 +205,39 @@ impl Repository {
                 }
                 Err(error)
             }
+        }
+    }
+
+    /// Like [`Self::take`], from the files of a stopped member.
+    pub async fn take_stopped(
+        &self,
+        mut request: StoppedRequest<'_>,
+        scratch: &Path,
+    ) -> Result<PendingBackup, BackupError> {
+        // The identity of the cluster is as the first backup has found it, before any data was replaced.
+        request.record = request.first.map_or(request.record, |first| first.identity.clone());
+        self.hide_keys(&mut request.record);
+        let destination = self.destination();
+        let is_in_place = destination.is_local() && self.encoding.is_plain();
+        let scratch = if is_in_place { None } else { Some(Arc::new(PartDir::temporary(scratch)?)) };
+        let dir = scratch.as_ref().map_or_else(|| destination.path(), |scratch| scratch.path().to_owned());
+        let hidden = stopped::take_hidden(request, &dir, &self.encoding.recipients).await?;
+        Ok(PendingBackup { hidden, scratch, upload: None })
+    }
+
+    /// The manifest is not encrypted, so it must reveal nothing about single keys.
+    fn hide_keys(&self, record: &mut Option<IdentityRecord>) {
+        if let Some(position) = record.as_mut().and_then(|record| record.position.as_mut())
+            && self.encoding.encrypts()
+        {
+            position.keys.clear();
+        }
+    }
+
+    /// Removes a backup whose data a later one has whole. If the store retains it, pruning removes it in time.
+    pub fn supersede(&self, backup: &StoredBackup) {
+        if let Err(error) = self.remove(backup) {
+            tracing::debug!(%error, "a superseded backup stays");
         }
     }
 

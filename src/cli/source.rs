@@ -118,6 +118,9 @@ pub(super) struct GoingBackOptions {
     /// Bring back the older data's users, roles and authentication, in place of today's.
     #[arg(long)]
     restore_users: bool,
+    /// Do not back up the data that is replaced, as may be necessary if the cluster is damaged or the store is down.
+    #[arg(long)]
+    skip_backup: bool,
 }
 
 impl GoingBackOptions {
@@ -126,7 +129,7 @@ impl GoingBackOptions {
             bump_revision: self.bump_revision,
             restores_leases: self.restore_leases,
             restores_users: self.restore_users,
-            skips_backup: false,
+            skips_backup: self.skip_backup,
         }
     }
 }

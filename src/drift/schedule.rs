@@ -42,6 +42,7 @@ mod tests {
             revision: None,
             record: None,
             is_scheduled: true,
+            raft_index: Default::default(),
             interval: None,
             is_moment: false,
         }

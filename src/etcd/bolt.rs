@@ -3,8 +3,9 @@
 //! The layout is that of bbolt's `internal/common/{page,meta,bucket}.go`, format version 2, in this machine's byte order.
 //! The file is untrusted: every offset is checked, and a walk reads no more pages than the file has.
 
+use std::collections::BTreeSet;
 use std::fs::File;
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 use std::os::unix::fs::FileExt as _;
 
 pub(super) const MAGIC: u32 = 0xED0C_DAED;
@@ -16,6 +17,8 @@ pub(super) const ELEMENT: usize = 16;
 const BUCKET_HEADER: usize = 16;
 pub(super) const BRANCH_PAGE: u16 = 1;
 pub(super) const LEAF_PAGE: u16 = 2;
+/// No database that fits a disk has a tree this deep. It limits the recursion on a hostile file.
+pub(super) const MAX_DEPTH: usize = 32;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum BoltError {
@@ -27,17 +30,22 @@ pub(crate) enum BoltError {
     Corrupt,
     #[error("its bbolt page {0} is missing or corrupt")]
     NoPage(u64),
+    #[error("some of its bbolt pages have not been read")]
+    Unfetched(Vec<Range<u64>>),
     #[error("its bbolt database has no etcd key space")]
     NotEtcd,
 }
 
 pub(super) struct Bolt {
     file: File,
-    page_size: u64,
+    pub page_size: u64,
     pages: u64,
     root: u64,
-    used_pages: u64,
+    pub used_pages: u64,
+    pub transaction: u64,
     is_intact: bool,
+    /// Set if the file has only these pages.
+    pub fetched: Option<BTreeSet<u64>>,
 }
 
 #[derive(Clone, Copy)]
@@ -76,7 +84,75 @@ pub(crate) enum Direction {
 }
 
 /// The root page of a bucket.
-pub(super) struct Bucket(Vec<u8>);
+pub(super) struct Bucket {
+    /// `None` if the page is inline.
+    pub id: Option<u64>,
+    pub page: Vec<u8>,
+}
+
+/// The content of a page.
+pub(super) enum BoltNode<'a> {
+    /// Each child's first key and page.
+    Branch(Vec<(&'a [u8], u64)>),
+    Leaf(Vec<(&'a [u8], &'a [u8])>),
+}
+
+impl<'a> BoltNode<'a> {
+    pub(super) fn parse(page: &'a [u8]) -> Result<Self, BoltError> {
+        let count = usize::from(u16::from_ne_bytes(field(page, 10)?));
+        let elements = (0..count).map(|number| PAGE_HEADER + number * ELEMENT);
+        match u16::from_ne_bytes(field(page, 8)?) {
+            BRANCH_PAGE if count > 0 => {
+                elements.map(|at| branch_element(page, at)).collect::<Result<_, _>>().map(Self::Branch)
+            }
+            LEAF_PAGE => elements.map(|at| leaf_element(page, at)).collect::<Result<_, _>>().map(Self::Leaf),
+            _ => Err(BoltError::Corrupt),
+        }
+    }
+}
+
+/// What [`Bolt::walk`] does with the pages of a bucket.
+pub(super) trait PageVisitor {
+    /// Whether to read the page that has the keys from `first` on, up to `next` or the end of the bucket.
+    fn follows(&self, _first: &[u8], _next: Option<&[u8]>) -> bool {
+        true
+    }
+
+    /// `ids` includes the overflow pages, and is empty for an inline bucket.
+    fn visit(&mut self, ids: Range<u64>, node: &BoltNode<'_>) -> Result<(), BoltError>;
+}
+
+/// The state of one [`Bolt::walk`].
+struct Walk<'a> {
+    bolt: &'a Bolt,
+    visitor: &'a mut dyn PageVisitor,
+    unfetched: Vec<Range<u64>>,
+    pages_read: u64,
+}
+
+impl Walk<'_> {
+    fn descend(&mut self, id: Option<u64>, page: &[u8], end: Option<&[u8]>, depth: usize) -> Result<(), BoltError> {
+        let ids = self.bolt.ids_of(id, page);
+        self.pages_read += ids.end - ids.start;
+        if depth > MAX_DEPTH || self.pages_read > self.bolt.pages {
+            return Err(BoltError::Corrupt);
+        }
+        let node = BoltNode::parse(page)?;
+        self.visitor.visit(ids, &node)?;
+        let BoltNode::Branch(children) = node else { return Ok(()) };
+        for (number, &(first, child)) in children.iter().enumerate() {
+            let next = children.get(number + 1).map(|(key, _)| *key).or(end);
+            if !self.visitor.follows(first, next) {
+                continue;
+            }
+            match self.bolt.page(child) {
+                Err(BoltError::Unfetched(ranges)) => self.unfetched.extend(ranges),
+                page => self.descend(Some(child), &page?, next, depth + 1)?,
+            }
+        }
+        Ok(())
+    }
+}
 
 impl Bolt {
     /// Opens the newer of the two transactions that the meta pages describe.
@@ -84,9 +160,28 @@ impl Bolt {
         let first = Meta::read(&file, 0)?;
         let rank = |meta: &Meta| (meta.is_intact, meta.transaction);
         let second = Meta::read(&file, first.page_size).ok().filter(|second| rank(second) > rank(&first));
-        let Meta { root, used_pages, is_intact, .. } = second.unwrap_or(first);
+        let Meta { root, used_pages, transaction, is_intact, .. } = second.unwrap_or(first);
         let page_size = first.page_size;
-        Ok(Self { pages: file.metadata()?.len() / page_size, file, page_size, root, used_pages, is_intact })
+        let pages = file.metadata()?.len() / page_size;
+        Ok(Self { file, page_size, pages, root, used_pages, transaction, is_intact, fetched: None })
+    }
+
+    /// Visits the pages of a bucket in the order of their keys. In a partial file, it goes on past the pages that are missing, and
+    /// then fails with all of them.
+    pub(super) fn walk(&self, bucket: &Bucket, visitor: &mut dyn PageVisitor) -> Result<(), BoltError> {
+        let mut walk = Walk { bolt: self, visitor, unfetched: Vec::new(), pages_read: 0 };
+        walk.descend(bucket.id, &bucket.page, None, 0)?;
+        if walk.unfetched.is_empty() { Ok(()) } else { Err(BoltError::Unfetched(walk.unfetched)) }
+    }
+
+    /// Returns the IDs that a page takes up.
+    pub(super) fn ids_of(&self, id: Option<u64>, page: &[u8]) -> Range<u64> {
+        id.map_or(0..0, |id| id..id + page.len() as u64 / self.page_size)
+    }
+
+    /// Returns the bucket whose values are the top-level buckets.
+    pub(super) fn root_bucket(&self) -> Result<Bucket, BoltError> {
+        Ok(Bucket { id: Some(self.root), page: self.page(self.root)? })
     }
 
     /// Returns the top-level buckets in ascending order of their names. Fails if the file is truncated.
@@ -95,7 +190,7 @@ impl Bolt {
             return Err(BoltError::Corrupt);
         }
         let mut buckets = Vec::new();
-        self.for_each(&Bucket(self.page(self.root)?), |name, value| {
+        self.for_each(&self.root_bucket()?, |name, value| {
             buckets.push((name.to_vec(), self.root_of(value)?));
             Ok(())
         })?;
@@ -108,14 +203,14 @@ impl Bolt {
     }
 
     pub(super) fn bucket(&self, name: &str) -> Result<Option<Bucket>, BoltError> {
-        self.get(&Bucket(self.page(self.root)?), name)?.map(|value| self.root_of(&value)).transpose()
+        self.get(&self.root_bucket()?, name)?.map(|value| self.root_of(&value)).transpose()
     }
 
-    fn root_of(&self, value: &[u8]) -> Result<Bucket, BoltError> {
-        Ok(Bucket(match u64::from_ne_bytes(field(value, 0)?) {
-            0 => value.get(BUCKET_HEADER..).ok_or(BoltError::Corrupt)?.to_vec(),
-            root => self.page(root)?,
-        }))
+    pub(super) fn root_of(&self, value: &[u8]) -> Result<Bucket, BoltError> {
+        Ok(match u64::from_ne_bytes(field(value, 0)?) {
+            0 => Bucket { id: None, page: value.get(BUCKET_HEADER..).ok_or(BoltError::Corrupt)?.to_vec() },
+            root => Bucket { id: Some(root), page: self.page(root)? },
+        })
     }
 
     /// Looks a key up by scanning, which suits small buckets only.
@@ -157,7 +252,7 @@ impl Bolt {
         direction: Direction,
         mut visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<T>,
     ) -> Result<Option<T>, BoltError> {
-        let mut page = bucket.0.clone();
+        let mut page = bucket.page.clone();
         let mut pending = Vec::new();
         let mut pages_read = 0;
         loop {
@@ -192,10 +287,11 @@ impl Bolt {
     }
 
     /// Reads a page with its overflow pages.
-    fn page(&self, id: u64) -> Result<Vec<u8>, BoltError> {
+    pub(super) fn page(&self, id: u64) -> Result<Vec<u8>, BoltError> {
         if id >= self.pages {
             return Err(BoltError::Corrupt);
         }
+        self.require_fetched(id..id + 1)?;
         let mut header = [0; PAGE_HEADER];
         self.file.read_exact_at(&mut header, id * self.page_size)?;
         if header == [0; PAGE_HEADER] {
@@ -205,10 +301,25 @@ impl Bolt {
         if id + page_count > self.pages {
             return Err(BoltError::Corrupt);
         }
+        self.require_fetched(id..id + page_count)?;
         let mut page = vec![0; usize::try_from(page_count * self.page_size).map_err(|_| BoltError::Corrupt)?];
         self.file.read_exact_at(&mut page, id * self.page_size)?;
         Ok(page)
     }
+
+    fn require_fetched(&self, ids: Range<u64>) -> Result<(), BoltError> {
+        match &self.fetched {
+            Some(fetched) if !ids.clone().all(|id| fetched.contains(&id)) => Err(BoltError::Unfetched(vec![ids])),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// A branch element holds the offset of its key from the element and the key's size (4 bytes each), and the child's ID.
+fn branch_element(page: &[u8], element: usize) -> Result<(&[u8], u64), BoltError> {
+    let word = |index: usize| field(page, element + 4 * index).map(|bytes| u32::from_ne_bytes(bytes) as usize);
+    let data = page.get(element.saturating_add(word(0)?)..).ok_or(BoltError::Corrupt)?;
+    Ok((data.get(..word(1)?).ok_or(BoltError::Corrupt)?, u64::from_ne_bytes(field(page, element + 8)?)))
 }
 
 /// A leaf element holds flags, the offset of its key from the element, and the sizes of key and value (4 bytes each).

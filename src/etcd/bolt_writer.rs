@@ -1,15 +1,17 @@
-//! Writes a new bbolt database from sorted keys, one page after another. See [`super::bolt`] for the layout.
+//! Writes bbolt pages from sorted keys, one after another: a new database, or a new transaction at the end of one.
+//! See [`super::bolt`] for the layout.
 
 use std::fs::File;
 use std::io::{self, BufWriter, Seek as _, SeekFrom, Write as _};
 
 use super::bolt::{BRANCH_PAGE, ELEMENT, FORMAT, LEAF_PAGE, MAGIC, PAGE_HEADER, meta_checksum};
+use crate::erased::Order as _;
 
-const PAGE_SIZE: usize = 4096;
+const NEW_PAGE_SIZE: usize = 4096;
 const META_PAGE: u16 = 4;
 const FREELIST_PAGE: u16 = 16;
-/// It follows the two meta pages, and lists no page.
-const FREELIST: u64 = 2;
+/// The meta pages come first.
+pub(super) const META_PAGES: u64 = 2;
 /// The flag of a leaf element whose value is a bucket.
 const BUCKET_ELEMENT: u32 = 1;
 /// A leaf takes another page rather than be less full than this. The file must not be larger than the one that etcd wrote,
@@ -17,11 +19,12 @@ const BUCKET_ELEMENT: u32 = 1;
 const MIN_FILL_PERCENT: usize = 98;
 
 /// A page's first key, and its ID.
-type Child = (Vec<u8>, u64);
+pub(super) type Child = (Vec<u8>, u64);
 
 pub(super) struct BoltWriter {
     out: BufWriter<File>,
-    next_page: u64,
+    page_size: usize,
+    pub next_page: u64,
     /// The keys and values of the leaf that is being filled, and the sizes of each pair.
     data: Vec<u8>,
     sizes: Vec<(usize, usize)>,
@@ -37,18 +40,21 @@ fn word(number: usize) -> io::Result<[u8; 4]> {
 
 impl BoltWriter {
     pub(super) fn new(file: File) -> io::Result<Self> {
+        Self::append(file, NEW_PAGE_SIZE, META_PAGES)
+    }
+
+    /// Writes pages from `first_page` on.
+    pub(super) fn append(file: File, page_size: usize, first_page: u64) -> io::Result<Self> {
         let mut out = BufWriter::with_capacity(1024 * 1024, file);
-        out.seek(SeekFrom::Start(FREELIST * PAGE_SIZE as u64))?;
+        out.seek(SeekFrom::Start(first_page * page_size as u64))?;
         let (data, sizes, leaves, buckets) = Default::default();
-        let mut writer = Self { out, next_page: FREELIST, data, sizes, element_flags: 0, leaves, buckets };
-        writer.page(FREELIST_PAGE, &[], &[])?;
-        Ok(writer)
+        Ok(Self { out, page_size, next_page: first_page, data, sizes, element_flags: 0, leaves, buckets })
     }
 
     /// Adds a key to the current bucket. Keys must ascend.
     pub(super) fn put(&mut self, key: &[u8], value: &[u8]) -> io::Result<()> {
         let size = PAGE_HEADER + ELEMENT * self.sizes.len() + self.data.len();
-        let allocated = size.next_multiple_of(PAGE_SIZE);
+        let allocated = size.next_multiple_of(self.page_size);
         if size + ELEMENT + key.len() + value.len() > allocated && size * 100 >= allocated * MIN_FILL_PERCENT {
             self.end_leaf()?;
         }
@@ -60,26 +66,51 @@ impl BoltWriter {
 
     /// Makes a bucket of the keys since the last one. Names must ascend.
     pub(super) fn end_bucket(&mut self, name: &[u8]) -> io::Result<()> {
-        let root = self.end_tree()?;
+        let leaves = self.end_leaves()?;
+        self.add_bucket(name, leaves)
+    }
+
+    /// Makes a bucket of pages that have the same depth.
+    pub(super) fn add_bucket(&mut self, name: &[u8], pages: Vec<Child>) -> io::Result<()> {
+        let root = self.root_over(pages)?;
         self.buckets.push((name.to_vec(), root));
         Ok(())
     }
 
-    pub(super) fn finish(mut self) -> io::Result<File> {
+    pub(super) fn finish(self) -> io::Result<File> {
+        self.commit(&[], 0)
+    }
+
+    /// Writes the list of buckets and that of the `free` pages, and then both meta pages, so that no earlier transaction is left.
+    pub(super) fn commit(mut self, free: &[u64], first_transaction: u64) -> io::Result<File> {
         self.element_flags = BUCKET_ELEMENT;
-        for (name, root) in std::mem::take(&mut self.buckets) {
+        let mut buckets = std::mem::take(&mut self.buckets);
+        buckets.order();
+        for (name, root) in buckets {
             self.put(&name, &[root.to_ne_bytes(), [0; 8]].concat())?;
         }
-        let root = self.end_tree()?;
+        let leaves = self.end_leaves()?;
+        let root = self.root_over(leaves)?;
+        let freelist = self.freelist(free)?;
         let pages = self.next_page;
         self.out.rewind()?;
         self.next_page = 0;
-        for transaction in [0, 1] {
-            let mut meta = [MAGIC.to_ne_bytes(), FORMAT.to_ne_bytes(), word(PAGE_SIZE)?, [0; 4]].concat();
-            meta.extend([root, 0, FREELIST, pages, transaction].into_iter().flat_map(u64::to_ne_bytes));
-            self.page(META_PAGE, &[], &[&meta[..], &meta_checksum(&meta).to_ne_bytes()].concat())?;
+        // bbolt writes each transaction to the meta page of its parity.
+        let even = first_transaction.next_multiple_of(2);
+        for transaction in [even, even + 1] {
+            let mut meta = [MAGIC.to_ne_bytes(), FORMAT.to_ne_bytes(), word(self.page_size)?, [0; 4]].concat();
+            meta.extend([root, 0, freelist, pages, transaction].into_iter().flat_map(u64::to_ne_bytes));
+            self.page(META_PAGE, 0, &[&meta, &meta_checksum(&meta).to_ne_bytes()])?;
         }
         self.out.into_inner().map_err(io::IntoInnerError::into_error)
+    }
+
+    /// A count that does not fit the header precedes the IDs.
+    fn freelist(&mut self, free: &[u64]) -> io::Result<u64> {
+        let count = free.len().min(usize::from(u16::MAX));
+        let long_count = (count == usize::from(u16::MAX)).then_some(free.len() as u64);
+        let ids: Vec<u8> = long_count.iter().chain(free).flat_map(|id| id.to_ne_bytes()).collect();
+        self.page(FREELIST_PAGE, count, &[&ids])
     }
 
     fn end_leaf(&mut self) -> io::Result<()> {
@@ -92,25 +123,33 @@ impl BoltWriter {
             elements.extend([self.element_flags.to_ne_bytes(), word(offset)?, word(key)?, word(value)?].as_flattened());
             offset = offset + key + value - ELEMENT;
         }
-        let id = self.page(LEAF_PAGE, &elements, &data)?;
+        let id = self.page(LEAF_PAGE, elements.len() / ELEMENT, &[&elements, &data])?;
         self.leaves.push((first, id));
         data.clear();
         self.data = data;
         Ok(())
     }
 
-    /// Writes the branches over the leaves, and returns the root page.
-    fn end_tree(&mut self) -> io::Result<u64> {
+    /// Returns the leaves with the keys since the last call. There is at least one.
+    pub(super) fn end_leaves(&mut self) -> io::Result<Vec<Child>> {
         self.end_leaf()?;
-        let mut level = std::mem::take(&mut self.leaves);
+        Ok(std::mem::take(&mut self.leaves))
+    }
+
+    fn root_over(&mut self, mut level: Vec<Child>) -> io::Result<u64> {
         while level.len() > 1 {
-            let longest = level.iter().map(|(key, _)| key.len()).max().unwrap_or_default();
-            // bbolt requires two children in each branch, so they are spread evenly over branches of at least three.
-            let branches = level.len().div_ceil(((PAGE_SIZE - PAGE_HEADER) / (ELEMENT + longest)).max(3));
-            let start = |branch: usize| branch * level.len() / branches;
-            level = (0..branches).map(|it| self.branch(&level[start(it)..start(it + 1)])).collect::<io::Result<_>>()?;
+            level = self.branches_over(&level)?;
         }
         Ok(level[0].1)
+    }
+
+    /// Writes one level of branches.
+    pub(super) fn branches_over(&mut self, level: &[Child]) -> io::Result<Vec<Child>> {
+        let longest = level.iter().map(|(key, _)| key.len()).max().unwrap_or_default();
+        // bbolt requires two children in each branch, so they are spread evenly over branches of at least three.
+        let branches = level.len().div_ceil(((self.page_size - PAGE_HEADER) / (ELEMENT + longest)).max(3));
+        let start = |branch: usize| branch * level.len() / branches;
+        (0..branches).map(|it| self.branch(&level[start(it)..start(it + 1)])).collect()
     }
 
     fn branch(&mut self, children: &[Child]) -> io::Result<Child> {
@@ -121,19 +160,20 @@ impl BoltWriter {
             elements.extend([&word(offset)?[..], &word(key.len())?, &id.to_ne_bytes()].concat());
             keys.extend(key);
         }
-        Ok((children[0].0.clone(), self.page(BRANCH_PAGE, &elements, &keys)?))
+        Ok((children[0].0.clone(), self.page(BRANCH_PAGE, children.len(), &[&elements, &keys])?))
     }
 
     /// Writes a page with the overflow pages that it needs, and returns its ID.
-    fn page(&mut self, flags: u16, elements: &[u8], data: &[u8]) -> io::Result<u64> {
+    fn page(&mut self, flags: u16, count: usize, content: &[&[u8]]) -> io::Result<u64> {
         let id = self.next_page;
-        let size = PAGE_HEADER + elements.len() + data.len();
-        let pages = size.div_ceil(PAGE_SIZE);
-        let count = u16::try_from(elements.len() / ELEMENT).map_err(io::Error::other)?;
+        let size = PAGE_HEADER + content.iter().map(|part| part.len()).sum::<usize>();
+        let pages = size.div_ceil(self.page_size);
+        let count = u16::try_from(count).map_err(io::Error::other)?;
         let header = [&id.to_ne_bytes()[..], &flags.to_ne_bytes(), &count.to_ne_bytes(), &word(pages - 1)?];
-        for part in header.into_iter().chain([elements, data, &[0; PAGE_SIZE][..pages * PAGE_SIZE - size]]) {
+        for part in header.iter().chain(content) {
             self.out.write_all(part)?;
         }
+        self.out.write_all(&vec![0; pages * self.page_size - size])?;
         self.next_page += pages as u64;
         Ok(id)
     }

@@ -19,7 +19,7 @@ use super::{HashKv, KeyChange, Record, Transaction};
 use crate::units::Revision;
 
 /// For a lease that was gone before its TTL could be read. Its keys were then short-lived too.
-pub(super) const UNKNOWN_TTL: i64 = 60;
+const UNKNOWN_TTL: i64 = 60;
 
 /// A key-value message without its value, which decoding skips.
 #[derive(prost::Message)]

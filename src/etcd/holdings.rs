@@ -8,7 +8,7 @@ use prost::Message as _;
 use super::Record;
 use super::bolt::{BoltError, field};
 use super::history::{Head, Lease};
-use super::snapshot_db::{SnapshotDb, is_deletion};
+use super::snapshot_db::{KEY_BUCKET, SnapshotDb, is_deletion};
 use crate::units::Revision;
 
 const LEASES: &[u8] = b"lease";
@@ -31,24 +31,17 @@ pub(crate) struct Holdings {
 
 impl SnapshotDb {
     pub(crate) fn holdings(&self) -> Result<Holdings, BoltError> {
-        let leases = self.entries(LEASES)?;
-        let mut keys = BTreeMap::new();
-        if !leases.is_empty() {
-            self.bolt.for_each(&self.keys, |position, record| {
-                let Head { key, lease } = Head::decode(record).map_err(|_| BoltError::Corrupt)?;
-                if is_deletion(position) || !leases.contains_key(&lease.to_be_bytes()[..]) {
-                    keys.remove(&key);
-                } else {
-                    keys.insert(key, Record::decode(record).map_err(|_| BoltError::Corrupt)?);
-                }
-                Ok(())
-            })?;
+        let mut holdings = Holdings::of_buckets(self.revisions()?.current, |name| self.entries(name))?;
+        if !holdings.leases.is_empty() {
+            self.bolt.for_each(&self.keys, |position, record| holdings.apply(position, record))?;
         }
-        let mut accounts = BTreeMap::new();
-        for name in ACCOUNT_BUCKETS {
-            accounts.insert(name, self.entries(name)?);
-        }
-        Ok(Holdings { revision: self.revisions()?.current, keys, leases, accounts })
+        Ok(holdings)
+    }
+
+    /// Returns all buckets but that of the records.
+    pub(super) fn small_buckets(&self) -> Result<BTreeMap<Vec<u8>, Entries>, BoltError> {
+        let names = self.bolt.buckets()?.into_iter().map(|(name, _)| name).filter(|name| name != KEY_BUCKET);
+        names.map(|name| self.entries(&name).map(|entries| (name, entries))).collect()
     }
 
     pub(crate) fn has_leases(&self) -> Result<bool, BoltError> {
@@ -68,18 +61,41 @@ impl SnapshotDb {
 }
 
 impl Holdings {
-    /// Returns those of a cluster that has no leases and no users.
+    /// Returns those of a cluster that has no leases and no users, or whose leased keys are not wanted.
     pub(crate) fn none_at(revision: Revision) -> Self {
         Self { revision, ..Self::default() }
     }
 
-    /// Returns the content of a bucket, if that is part of the holdings.
-    pub(super) fn bucket(&self, name: &[u8]) -> Option<&Entries> {
-        if name == LEASES { Some(&self.leases) } else { self.accounts.get(name) }
+    /// Returns the leases and the accounts of a database, as yet without keys.
+    pub(super) fn of_buckets(
+        revision: Revision,
+        entries_of: impl Fn(&[u8]) -> Result<Entries, BoltError>,
+    ) -> Result<Self, BoltError> {
+        let mut accounts = BTreeMap::new();
+        for name in ACCOUNT_BUCKETS {
+            accounts.insert(name, entries_of(name)?);
+        }
+        Ok(Self { revision, keys: BTreeMap::new(), leases: entries_of(LEASES)?, accounts })
     }
 
-    pub(crate) fn has_users(&self) -> bool {
-        self.bucket(USERS).is_some_and(|users| !users.is_empty())
+    /// Takes the next record of the database into account.
+    pub(super) fn apply(&mut self, position: &[u8], record: &[u8]) -> Result<(), BoltError> {
+        let Head { key, lease } = Head::decode(record).map_err(|_| BoltError::Corrupt)?;
+        if is_deletion(position) || !self.has_lease(lease) {
+            self.keys.remove(&key);
+        } else {
+            self.keys.insert(key, Record::decode(record).map_err(|_| BoltError::Corrupt)?);
+        }
+        Ok(())
+    }
+
+    pub(super) fn has_lease(&self, id: i64) -> bool {
+        self.leases.contains_key(&id.to_be_bytes()[..])
+    }
+
+    /// Returns the buckets that are part of the holdings, by name.
+    pub(super) fn buckets(&self) -> impl Iterator<Item = (&'static [u8], &Entries)> {
+        self.accounts.iter().map(|(name, entries)| (*name, entries)).chain([(LEASES, &self.leases)])
     }
 
     pub(crate) fn has_authentication(&self) -> bool {
@@ -92,7 +108,7 @@ impl Holdings {
     }
 
     fn auth_value(&self, key: &[u8]) -> Option<&[u8]> {
-        self.bucket(AUTH)?.get(key).map(Vec::as_slice)
+        self.accounts.get(AUTH)?.get(key).map(Vec::as_slice)
     }
 
     /// Drops the leases that are shorter than `age`, with their keys. Their holders count them as lost by now, whereas a
@@ -120,6 +136,13 @@ impl Holdings {
     /// users, their revision is lower too, but that of the keys is higher.
     pub(crate) fn has_older_accounts_than(&self, other: &Self) -> bool {
         self.revision <= other.revision && self.auth_revision() < other.auth_revision()
+    }
+
+    /// Takes the users of another copy of the same history, if that has got further with them.
+    pub(crate) fn take_later_accounts(&mut self, other: &Self) {
+        if other.auth_revision() > self.auth_revision() {
+            self.accounts.clone_from(&other.accounts);
+        }
     }
 
     /// Takes today's users, roles and switch. A cluster that is open only because it has lost them does not count.

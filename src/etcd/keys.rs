@@ -57,13 +57,6 @@ fn is_unchanged(key: &[u8], modified: i64) -> pb::Compare {
 }
 
 impl Client {
-    /// Deletes a key, unless it has been written since revision `modified`.
-    pub(super) async fn delete_unchanged(&self, key: &[u8], modified: i64) -> Result<(), EtcdError> {
-        let deletion = pb::DeleteRangeRequest { key: key.to_vec(), range_end: Vec::new() };
-        let success = vec![pb::RequestOp { request: Some(pb::request_op::Request::RequestDeleteRange(deletion)) }];
-        self.call(rpc::TXN, pb::TxnRequest { compare: vec![is_unchanged(key, modified)], success }).await.map(drop)
-    }
-
     /// Returns the wanted keys of a range, as of a revision that this member has.
     pub(crate) async fn keys_in(
         &self,
@@ -145,5 +138,12 @@ impl Client {
             .iter()
             .map(|it| if is_written(it) { PutOutcome::Written } else { PutOutcome::KeyChanged })
             .collect())
+    }
+}
+
+impl Client {
+    /// Returns whether any lease exists (3.3+).
+    pub(crate) async fn has_leases(&self) -> Result<bool, EtcdError> {
+        Ok(!self.call(rpc::LEASE_LEASES, ()).await?.leases.is_empty())
     }
 }

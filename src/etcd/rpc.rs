@@ -40,7 +40,6 @@ pub const COMPACT: Method<pb::CompactionRequest, ()> = Method::new("KV", "Compac
 
 pub const WATCH: Method<pb::WatchRequest, pb::WatchResponse> = Method::new("Watch", "Watch");
 
-pub const LEASE_GRANT: Method<pb::LeaseGrantRequest, ()> = Method::new("Lease", "LeaseGrant");
 pub const LEASE_LEASES: Method<(), pb::LeaseLeasesResponse> = Method::new("Lease", "LeaseLeases");
 pub const LEASE_TIME_TO_LIVE: Method<pb::LeaseTimeToLiveRequest, pb::LeaseTimeToLiveResponse> =
     Method::new("Lease", "LeaseTimeToLive");

@@ -23,9 +23,14 @@ const BYTES_PER_SPLIT: u64 = 512 * 1024;
 /// A small record counts as this many bytes, so that at least one in 1,024 is sampled.
 const MIN_RECORD_WEIGHT: u64 = 512;
 
+pub(super) const KEY_BUCKET: &[u8] = b"key";
+pub(super) const META_BUCKET: &[u8] = b"meta";
+/// The size of a record's key, without the mark of a deletion.
+pub(super) const POSITION_SIZE: usize = 17;
+
 /// In the `meta` bucket.
 pub(super) const COMPACTION_KEYS: [&str; 2] = [FINISHED_COMPACTION, SCHEDULED_COMPACTION];
-const FINISHED_COMPACTION: &str = "finishedCompactRev";
+pub(super) const FINISHED_COMPACTION: &str = "finishedCompactRev";
 pub(super) const SCHEDULED_COMPACTION: &str = "scheduledCompactRev";
 
 /// Returns the key of a record: its revision and its index in the transaction, and a mark for a deletion.
@@ -43,7 +48,7 @@ pub(super) fn is_bump(key: &[u8]) -> bool {
 }
 
 pub(super) fn is_deletion(position: &[u8]) -> bool {
-    position.get(17) == Some(&b't')
+    position.get(POSITION_SIZE) == Some(&b't')
 }
 
 /// Each key of the `alarm` bucket is a message.
@@ -247,8 +252,7 @@ impl SnapshotDb {
 
     /// Returns the last raft entry that the database contains.
     pub(crate) fn applied_index(&self) -> Result<RaftIndex, BoltError> {
-        let index = self.value("meta", "consistent_index")?.map(|bytes| field(&bytes, 0)).transpose()?;
-        Ok(RaftIndex(index.map_or(0, u64::from_be_bytes)))
+        Ok(self.applied_position()?.index)
     }
 
     pub(crate) fn is_learner(&self, member: MemberId) -> Result<bool, BoltError> {

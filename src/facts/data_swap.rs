@@ -42,7 +42,7 @@ pub struct Replacement {
     /// differ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bump_revision: Option<u64>,
-    /// The restored data has today's leases or users, so it cannot be made again from the backup alone.
+    /// The new data has today's leases or users in place of its own.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_holdings: bool,
     /// The run that began it was given `-restore-leases`. Some members may have the result, so it holds until the end.
@@ -94,14 +94,6 @@ impl Replacement {
     /// Returns the IDs under which `rollback -undo-restore` has moved the restored data aside.
     pub(crate) fn undone_by<'a>(&'a self, data: &'a DataDirFacts) -> impl Iterator<Item = &'a String> {
         data.set_aside.iter().filter(|run| run.ends_with(".1") && Some(*run) > self.id.as_ref())
-    }
-
-    /// Returns where the data that this replacement has moved aside may be. A mount point stays, and its `member` moves.
-    pub(crate) fn previous_data_in(&self, data: &DataDirFacts) -> Vec<String> {
-        match self.id.as_ref().filter(|id| data.set_aside.contains(id)) {
-            Some(id) => ["", "/member"].map(|unit| format!("{}{unit}.quorate-replaced-{id}", data.path)).into(),
-            None => vec![data.path.clone()],
-        }
     }
 
     /// Returns the ID of the backup in its store.

@@ -32,7 +32,7 @@ const MEASURED_CHUNKS: u64 = 3;
 #[derive(Clone, Copy)]
 enum Content {
     Any,
-    /// It ends in its digest, which the program that restores it verifies. So it is neither hashed nor synced.
+    /// It ends in its digest, which the script that stages it verifies. So it is neither hashed nor synced.
     Snapshot,
 }
 
@@ -111,7 +111,7 @@ impl Host {
         self.store(local, remote, mode, digest, Content::Any, progress).await
     }
 
-    /// Uploads a snapshot for `etcdutl snapshot restore`. `digest` is the one at its end, or that of the whole file.
+    /// Uploads a snapshot for a restore. `digest` is the one at its end.
     pub(crate) async fn send_snapshot(
         &self,
         local: &Path,

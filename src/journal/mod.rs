@@ -205,7 +205,7 @@ pub enum EffectResult {
 pub enum FailureCause {
     /// Every member exited right after it was started, so none of them has served.
     AllMembersExited,
-    /// A forced start failed, and the survivor has its original data again.
+    /// A forced start or the edit of older data failed, and the members have their original data again.
     Undone,
     /// The member is left stopped, because a hook has changed what it would run, or its host has not come back.
     CannotStart,

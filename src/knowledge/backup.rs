@@ -77,17 +77,6 @@ pub enum RestoreMeans {
     ForceNewCluster,
 }
 
-impl RestoreMeans {
-    /// Returns the release's program that performs the restore on a host.
-    pub const fn tool(self) -> &'static str {
-        match self {
-            Self::EtcdctlSnapshotRestore => "etcdctl",
-            Self::EtcdutlSnapshotRestore => "etcdutl",
-            Self::ForceNewCluster => "etcd",
-        }
-    }
-}
-
 impl RestoreRule {
     pub(super) fn read(reader: &mut Reader) -> Result<Self, Problem> {
         let read = Self { fact: reader.fact()?, ..reader.rest()? };

@@ -201,11 +201,6 @@ impl Knowledge {
         feature::features_of(&self.features, version)
     }
 
-    /// The versions that have a feature.
-    pub(crate) fn versions_with(&self, feature: Feature) -> Option<&Versions> {
-        self.features.iter().find(|fact| fact.feature == feature).map(|fact| &fact.versions)
-    }
-
     /// Returns whether it is safe to make this member propose an entry that needs `feature` to be applied. Every
     /// version that can be in its cluster must have the feature. The cluster version is the lowest minor version among
     /// the members, and the others are at most one above it. If the cluster version is unknown, the minor versions

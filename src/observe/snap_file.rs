@@ -5,10 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use prost::Message as _;
 use serde::Deserialize;
+use serde_json::{Map, Value, json};
 
 use crate::erased::json;
-use crate::facts::raft::{RaftMembers, Roles};
-use crate::units::MemberId;
+use crate::etcd::StoredCluster;
+use crate::facts::raft::{RaftMembers, RaftPosition, Roles};
+use crate::units::{MemberId, RaftIndex, RaftTerm};
 
 /// `snappb.Snapshot`.
 #[derive(Clone, PartialEq, prost::Message)]
@@ -108,6 +110,77 @@ impl RaftSnapshotFile {
         };
         seal(&self.snapshot)
     }
+}
+
+/// Returns raft's configuration for this cluster, as a WAL records it.
+pub(crate) fn configuration_of(cluster: &StoredCluster) -> Vec<u8> {
+    Configuration { voters: cluster.voters(), learners: Vec::new() }.encode_to_vec()
+}
+
+/// The v2 store of a raft snapshot. It has etcd's own keys below `/0`, and those of clients below `/1`.
+#[derive(Clone)]
+pub(crate) struct V2Store(Value);
+
+impl Default for V2Store {
+    fn default() -> Self {
+        let mut root = directory("/", Map::new());
+        root["Children"]["1"] = directory("/1", Map::new());
+        Self(json!({ "Root": root }))
+    }
+}
+
+impl V2Store {
+    /// Returns `None` if the file is damaged.
+    pub fn of_snapshot(file: &[u8]) -> Option<Self> {
+        let store: Value = serde_json::from_slice(&unseal(file)?.store).ok()?;
+        store["Root"]["Children"].is_object().then_some(Self(store))
+    }
+
+    /// Returns the name and the content of a raft snapshot at `position`, with this store and these members.
+    pub fn to_snapshot(&self, cluster: &StoredCluster, position: RaftPosition) -> (String, Vec<u8>) {
+        let mut store = self.0.clone();
+        store["Root"]["Children"]["0"] = own_keys(cluster);
+        let RaftPosition { index: RaftIndex(index), term: RaftTerm(term) } = position;
+        let configuration = Configuration { voters: cluster.voters(), learners: Vec::new() };
+        let snapshot = Snapshot { store: store.to_string().into(), metadata: Metadata { configuration, index, term } };
+        (format!("{term:016x}-{index:016x}.snap"), seal(&snapshot))
+    }
+}
+
+/// See `membership/storev2.go`.
+fn own_keys(cluster: &StoredCluster) -> Value {
+    let mut members = Map::new();
+    for member in cluster.members.values() {
+        let path = format!("/0/members/{:x}", member.id);
+        let mut keys = Map::new();
+        add_key(&mut keys, &path, "raftAttributes", &json!({ "peerURLs": member.peer_urls }).to_string());
+        add_key(
+            &mut keys,
+            &path,
+            "attributes",
+            &json!({ "name": member.name, "clientURLs": member.client_urls }).to_string(),
+        );
+        members.insert(format!("{:x}", member.id), directory(&path, keys));
+    }
+    let mut removed = Map::new();
+    for id in &cluster.removed {
+        add_key(&mut removed, "/0/removed_members", &format!("{:x}", id.0), "");
+    }
+    let mut own = Map::new();
+    own.insert("members".to_owned(), directory("/0/members", members));
+    own.insert("removed_members".to_owned(), directory("/0/removed_members", removed));
+    if let Some(version) = &cluster.version {
+        add_key(&mut own, "/0", "version", version);
+    }
+    directory("/0", own)
+}
+
+fn directory(path: &str, children: Map<String, Value>) -> Value {
+    json!({ "Path": path, "Value": "", "Children": children })
+}
+
+fn add_key(children: &mut Map<String, Value>, parent: &str, name: &str, value: &str) {
+    children.insert(name.to_owned(), json!({ "Path": format!("{parent}/{name}"), "Value": value, "Children": null }));
 }
 
 /// Returns the voters that raft starts with, without reading the v2 store.

@@ -1,16 +1,12 @@
 //! Operations on the database file of a member.
 
-use std::path::Path;
 use std::time::Duration;
 
-use super::data_swap::{RENAME_DEADLINE, check_id};
 use crate::etcd::PageRange;
 use crate::host::Command;
 use crate::host::Host;
 use crate::runtime::response::run_script;
 use crate::runtime::{RuntimeError, Site, scripts};
-use crate::site::check_path;
-use crate::units::{Bytes, RaftIndex, Sha256};
 
 /// The timeout for finding a member's database file.
 const FIND_DEADLINE: Duration = Duration::from_secs(60);
@@ -44,43 +40,14 @@ pub(super) async fn sync_database_dir(host: &Host, site: &Site) -> Result<(), Ru
     run_script(host, scripts::SYNC_DATABASE, &[&site.data_dir], super::COPY_DEADLINE).await.map(drop)
 }
 
-/// What some data directories of one host show about a bump of their revision.
-pub(crate) struct BumpFacts {
-    pub has_kubernetes_keys: bool,
-    pub has_patroni_keys: bool,
-    pub with_raft_snapshot: Vec<String>,
+/// The clients whose keys a database has.
+pub(crate) struct KnownKeys {
+    pub of_kubernetes: bool,
+    pub of_patroni: bool,
 }
 
-/// No member has to run for this. Only the first two databases are read.
-pub(crate) async fn inspect_for_bump(host: &Host, data_dirs: &[&str]) -> Result<BumpFacts, RuntimeError> {
-    let response = run_script(host, scripts::INSPECT_FOR_BUMP, data_dirs, FIND_DEADLINE).await?;
-    let has_kubernetes_keys = response.get("kubernetes").is_some();
-    let has_patroni_keys = response.get("patroni").is_some();
-    Ok(BumpFacts { has_kubernetes_keys, has_patroni_keys, with_raft_snapshot: response.texts("raft-snapshot") })
-}
-
-/// A database on the controller that takes the place of a member's.
-pub(crate) struct NewDatabase<'a> {
-    pub file: &'a Path,
-    pub sha256: Sha256,
-    /// The last raft entry that it contains.
-    pub applied: RaftIndex,
-}
-
-/// Replaces the database of a stopped member, or that in its copy which was staged under `staged_id`.
-pub(crate) async fn replace_database(
-    host: &Host,
-    data_dir: &str,
-    (run, staged_id): (&str, Option<&str>),
-    new: &NewDatabase<'_>,
-    progress: &(dyn Fn(Bytes) + Send + Sync),
-) -> Result<(), RuntimeError> {
-    let mut args = vec![data_dir, check_id(run)?, staged_id.map(check_id).transpose()?.unwrap_or_default()];
-    let prepared = run_script(host, scripts::REPLACE_DATABASE, &args, RENAME_DEADLINE).await?;
-    let Some(directory) = prepared.get("directory") else { return Ok(()) };
-    let target = format!("{}/db", check_path("directory", directory)?);
-    host.send_file(new.file, &target, 0o600, new.sha256, progress).await?;
-    let applied = new.applied.0.to_string();
-    args.push(&applied);
-    run_script(host, scripts::REPLACE_DATABASE, &args, super::COPY_DEADLINE).await.map(drop)
+/// No member has to run for this.
+pub(crate) async fn find_known_keys(host: &Host, data_dirs: &[&str]) -> Result<KnownKeys, RuntimeError> {
+    let response = run_script(host, scripts::FIND_CLIENTS, data_dirs, FIND_DEADLINE).await?;
+    Ok(KnownKeys { of_kubernetes: response.get("kubernetes").is_some(), of_patroni: response.get("patroni").is_some() })
 }

@@ -17,6 +17,7 @@ mod container;
 mod copy_progress;
 mod data_aside;
 pub(crate) mod data_move;
+pub(crate) mod data_patch;
 mod data_swap;
 pub(crate) mod database_file;
 mod definition;
@@ -49,6 +50,7 @@ pub(crate) mod setup;
 mod stage;
 mod stateful_set;
 mod static_pod;
+pub(crate) mod stored_data;
 mod systemd;
 mod templates;
 #[cfg(test)]
@@ -84,7 +86,7 @@ pub(crate) use member_runtime::{MemberRuntime, RetiredService, member_runtime};
 pub(crate) use package::owning_package;
 pub(crate) use peer_port::{Listener, PortState};
 pub use raft_snapshot::{RaftSnapshot, newest_raft_snapshot};
-pub use restore::{Identity, RestoreFrom, RestoreRequest, StagedRestore, restore_beside};
+pub use restore::{RestoreFrom, RestoreRequest, StagedRestore, restore_beside};
 pub(crate) use rollback_point::{
     CopyRequest, FLUSH_DEADLINE, RollbackPoint, abandon_points, copy_ahead, copy_data_dir, discard_copy_ahead,
     flush_rollback_point, preload_copy, seal_rollback_point,

@@ -47,7 +47,10 @@ scripts! {
     REPLACE_SNAP = "correct the raft snapshot", ["replace-snap.sh"];
     FIND_DATABASE = "find the database file", ["find-database.sh"];
     FIND_LEARNER_RECORD = "search the database for learners", ["find-learner-record.sh"];
-    INSPECT_FOR_BUMP = "check whether the revision is to be bumped", ["inspect-for-bump.sh"];
+    FIND_CLIENTS = "search the database for known clients", ["find-clients.sh"];
+    READ_DATABASE = "read the database", ["lib-data-swap.sh", "read-database.sh"];
+    INSPECT_LOG = "inspect the raft log", ["inspect-log.sh"];
+    PATCH_DATA = "edit the data", ["lib-data-swap.sh", "patch-data.sh"];
     REPLACE_DATABASE = "replace the database", ["lib-data-swap.sh", "replace-database.sh"];
     SYNC_DATABASE = "sync the database's directory", ["sync-database.sh"];
     FIND_SAVED_BINARY = "find a saved binary", ["find-saved-binary.sh"];
@@ -113,7 +116,7 @@ scripts! {
     LOG_PROCESS = "read the log", ["lib-process.sh", "log-process.sh"];
     CREATE_PROCESS = "create the member", ["lib-process.sh", "create-process.sh"];
     RESTORE_DIR = "prepare for a restore", [restore, "restore-dir.sh"];
-    RESTORE_SNAPSHOT = "restore the snapshot", [restore, "restore-snapshot.sh"];
+    STAGE_SNAPSHOT = "stage the snapshot", [restore, "stage-snapshot.sh"];
     UNPACK_DATA = "unpack the data directory", [restore, "unpack-data.sh"];
     LEFTOVERS = "list leftovers", ["lib-leftovers.sh", "leftovers.sh"];
     REMOVE_LEFTOVERS = "remove leftovers", ["lib-leftovers.sh", "remove-leftovers.sh"];

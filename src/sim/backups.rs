@@ -5,14 +5,17 @@ use std::path::{Path, PathBuf};
 
 use async_trait::async_trait;
 
-use crate::backup::ExamineBy;
 use crate::backup::{Assembled, BackupFile, Examined, ExaminedV3, Packed, Progress};
-use crate::etcd::Record;
-use crate::etcd::{EtcdError, SnapshotRevisions};
+
+use crate::etcd::EtcdError;
 use crate::execute::ExecuteError;
 use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, VerifiedBackup};
+use crate::execute::interfaces::environment::{
+    EditedData, ExpectedKeys, OlderData, SurvivorEditError, Turn, WholeBackup,
+};
 use crate::journal::Detail;
 use crate::plan::model::{BackupAction, Plan, RestoreAction};
+use crate::plan::model::{CarryOver, FinalBackup};
 use crate::sim::bridge::{ActiveRun, Bridge};
 use crate::sim::etcd::{key_digest, v2_tree};
 use crate::sim::mutation::Mutation;
@@ -20,6 +23,7 @@ use crate::sim::raft::LogEntry;
 use crate::sim::render::number_of;
 use crate::sim::scenario::DATA_SIZE;
 use crate::sim::world::{Backup, MemberNo, ReleaseNo, TICK};
+use crate::state::final_backup_id;
 use crate::units::{MemberId, MemberName, Minor, Revision, Sha256};
 
 /// Clusters that are assembled from a backup on the controller are numbered separately from runs.
@@ -132,7 +136,26 @@ impl Backups for SimBackups<'_> {
             hashes: Default::default(),
             prune_problem: None,
             gaps: Vec::new(),
+            setup: Default::default(),
         })
+    }
+
+    /// The model's backups are only the points from which its invariants judge a loss, and none is restored after a run.
+    async fn take_final(
+        &self,
+        turn: &Turn<'_>,
+        _order: &FinalBackup,
+        _first: Option<&StoredBackup>,
+    ) -> Result<Option<WholeBackup>, ExecuteError> {
+        self.bridge.instruction().await;
+        self.bridge.pass_between(2 * TICK, 30 * TICK).await;
+        self.bridge.instruction().await;
+        Ok(Some(WholeBackup {
+            id: final_backup_id(turn.run),
+            detail: None,
+            lacks_signature: false,
+            later_writes_on: None,
+        }))
     }
 
     /// The model never marks a current member as removed.
@@ -143,31 +166,11 @@ impl Backups for SimBackups<'_> {
     fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError> {
         let examined =
             self.examined.as_ref().ok_or_else(|| ExecuteError::NoBackup { wanted: id.to_owned(), opened: None })?;
-        Ok(OpenBackup {
-            snapshot: examined.v3.as_ref().map(|_| &self.file),
-            trailer: None,
-            examined,
-            is_as_staged: true,
-        })
-    }
-
-    async fn revisions(&self, id: &str) -> Result<Option<SnapshotRevisions>, ExecuteError> {
-        let v3 = self.opened(id)?.examined.v3.as_ref();
-        Ok(v3.map(|v3| SnapshotRevisions { current: v3.revision, last_record: v3.revision }))
-    }
-
-    /// The model has one key, whose value is the digest of all writes.
-    async fn newest_keys(&self, id: &str, _limit: usize) -> Result<Vec<Record>, ExecuteError> {
-        let keys = self.opened(id)?.examined.v3.as_ref().and_then(|v3| v3.keys.as_ref());
-        Ok(keys.into_iter().map(|keys| Record { value: keys.digest.0.to_vec(), ..Record::default() }).collect())
+        Ok(OpenBackup { snapshot: examined.v3.as_ref().map(|_| &self.file), trailer: None, examined })
     }
 
     async fn verify_opened(&self, id: &str) -> Result<(), ExecuteError> {
         self.opened(id).map(drop)
-    }
-
-    async fn examine(&self, id: &str, _: ExamineBy) -> Result<Examined, ExecuteError> {
-        Ok(self.opened(id)?.examined.clone())
     }
 
     async fn assemble(&self, run: &str, action: &RestoreAction) -> Result<Vec<Assembled>, ExecuteError> {
@@ -183,5 +186,71 @@ impl Backups for SimBackups<'_> {
 
     fn assembled(&self, run: &str, action: &RestoreAction) -> Result<Option<Vec<Assembled>>, ExecuteError> {
         Ok(self.bridge.with(|active| active.sim.packed.contains_key(run)).then(|| self.data_dirs(action)))
+    }
+}
+
+impl SimBackups<'_> {
+    /// Returns what an edit makes of the seed's backup. The model leaves the members' own data as it is, which is the harder case
+    /// for the order in which they start.
+    fn edited(&self, plan: &Plan) -> EditedData {
+        let saved = self.examined.as_ref().and_then(|examined| examined.v3.as_ref()).filter(|_| plan.kind.restores());
+        let bump = saved.and(plan.revision_bump());
+        let revision = Revision(saved.map_or(0, |v3| v3.revision.0) + bump.unwrap_or(0));
+        EditedData { revision, is_bumped: bump.is_some(), has_other_holdings: false }
+    }
+
+    async fn work(&self) {
+        self.bridge.instruction().await;
+        self.bridge.pass_between(TICK, 5 * TICK).await;
+    }
+}
+
+/// The model has no leases and no users, so an edit only takes time and raises the revision.
+#[async_trait(?Send)]
+impl OlderData for SimBackups<'_> {
+    async fn draft_backup(&self, turn: &Turn<'_>, _: &str, _: &RestoreAction) -> Result<EditedData, ExecuteError> {
+        self.work().await;
+        Ok(self.edited(turn.plan))
+    }
+
+    async fn draft_points(&self, turn: &Turn<'_>, _: &str) -> Result<EditedData, ExecuteError> {
+        self.work().await;
+        Ok(self.edited(turn.plan))
+    }
+
+    async fn test_draft(&self) -> Result<(), ExecuteError> {
+        self.work().await;
+        Ok(())
+    }
+
+    async fn install_draft(&self, _: &Turn<'_>, _: &str) -> Result<(), ExecuteError> {
+        self.work().await;
+        Ok(())
+    }
+
+    /// The controller may die between two hosts, and a member whose data stays a draft then differs from the others.
+    async fn carry_over(&self, turn: &Turn<'_>, id: &str, order: &CarryOver) -> Result<EditedData, ExecuteError> {
+        self.work().await;
+        let edited = self.edited(turn.plan);
+        for name in order.members.keys().filter(|_| turn.plan.kind.restores()) {
+            self.bridge.instruction().await;
+            self.bridge.world(|world| {
+                let staged = number_of(world, name).map(|no| &mut world.members[no].replacement.staged);
+                for (_, data) in staged.into_iter().flatten().filter(|(other, _)| other == id) {
+                    data.log[0].revision = edited.revision.0;
+                }
+            });
+        }
+        Ok(edited)
+    }
+
+    async fn expected_keys(&self) -> Result<ExpectedKeys, ExecuteError> {
+        let keys = self.examined.as_ref().and_then(|examined| examined.v3.as_ref()?.keys.clone());
+        keys.map(ExpectedKeys::All).ok_or(ExecuteError::NoDraft)
+    }
+
+    async fn edit_survivor(&self, turn: &Turn<'_>, _: Option<u64>) -> Result<EditedData, SurvivorEditError> {
+        self.work().await;
+        Ok(self.edited(turn.plan))
     }
 }

@@ -334,6 +334,7 @@ impl Sim {
             clock: &bridge,
             observer: &bridge,
             backups: &backups,
+            older_data: &backups,
         };
         let started = Entry::RunStarted {
             run: id.clone(),

@@ -114,6 +114,7 @@ impl Sim {
                     backups: &BTreeMap::new(),
                     asked: &asked,
                     is_unproved: false,
+                    skips_backup: false,
                 };
                 match rollback::plan(&from).and_then(|decided| decided.reviewed(&input)) {
                     Ok(Rollback::Plan(plan)) => Decision::Plan(plan),

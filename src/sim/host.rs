@@ -13,8 +13,8 @@ use crate::plan::model::Action;
 use crate::runtime::restart_timer::{TimerOrder, TimerState};
 use crate::runtime::{
     Aside, CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, Listener, MemberHost, PortState,
-    RaftSnapshot, Refusal, Replaced, RestoreFrom, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site,
-    StagedCopy, StagedRestore, Trial, TrialOutcome, TrialProgram,
+    RaftSnapshot, Refusal, Replaced, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy,
+    StagedRestore, Trial, TrialOutcome, TrialProgram,
 };
 use crate::sim::bridge::{ActiveRun, SimMember};
 use crate::sim::member::Point;
@@ -292,10 +292,7 @@ impl MemberHost for SimMember<'_> {
     ) -> Result<StagedRestore, RuntimeError> {
         let no = self.no;
         let id = request.id;
-        let bump = match request.from {
-            RestoreFrom::Snapshot { bump_revision, .. } => bump_revision.unwrap_or(0),
-            RestoreFrom::DataDir => 0,
-        };
+
         self.command("restore", |run| {
             let Some(Action::LayRestored(action)) = run.effect.as_ref().map(|(step, _)| &step.action) else {
                 return Err(Refusal::Failed);
@@ -305,12 +302,10 @@ impl MemberHost for SimMember<'_> {
             let mut data = if action.means == RestoreMeans::ForceNewCluster {
                 // Its log holds the cluster version.
                 Data::restored(&saved, *sim.packed.get(id).ok_or(Refusal::Missing)?, saved.cluster_version)
-            } else if sim.world.release(&action.version).is_some_and(|tool| sim.world.members[no].has_in_store(tool)) {
-                Data::restored(&saved, run_number(id), UNDECIDED)
             } else {
-                return Err(Refusal::Missing);
+                Data::restored(&saved, run_number(id), UNDECIDED)
             };
-            data.log[0].revision += bump;
+
             if no == 0 && sim.mutated(Mutation::RestoresAnother) {
                 data.log[0].digest ^= 1;
             }

@@ -191,8 +191,8 @@ pub struct ContainerSite {
 /// The disk space that etcd allocates at its first start, whatever the data: the current WAL file and the next one.
 pub const FIRST_LOG: Bytes = Bytes::mebi(2 * 64);
 
-/// Returns the disk space that a restore of this size needs next to the data directory: the file that is sent, the
-/// restored data, and what etcd allocates at startup.
+/// Returns the disk space that a restore of this size needs next to the data directory: the restored data, the packed
+/// file or the trial copy beside it, and what etcd allocates at startup.
 #[must_use]
 pub fn room_for_restore(size: Bytes) -> Bytes {
     Bytes(size.0.saturating_mul(2).saturating_add(FIRST_LOG.0))

@@ -30,8 +30,8 @@ pub use holder::Holder;
 pub use journal_file::JournalFile;
 pub use lock::{LockSeen, StateLock};
 pub(crate) use maintenance::MaintenanceRecord;
-pub(crate) use runs::second_backup_id;
 pub use runs::{RunHead, StoredRun, ids_in};
+pub(crate) use runs::{final_backup_id, run_of_backup, second_backup_id};
 
 use self::local::LocalStore;
 use self::shared::{SharedJournal, SharedStore};

@@ -88,6 +88,7 @@ pub(super) const COMMAND: &str = "command.json";
 pub(super) const REPORT: &str = "report.html";
 
 const SECOND_BACKUP_SUFFIX: &str = "-after";
+const FINAL_BACKUP_SUFFIX: &str = "-final";
 
 /// The maximum size of the stored member logs. A run stores a few dozen lines per member.
 const MAX_LOG_BYTES: Bytes = Bytes::mebi(4);
@@ -97,9 +98,20 @@ pub(crate) fn second_backup_id(run: &str) -> String {
     format!("{run}{SECOND_BACKUP_SUFFIX}")
 }
 
-/// Returns the run that has taken a backup, and the name of the manifest among its files.
+/// Returns the ID of the backup that a run takes of the data that its stopped members have left.
+pub(crate) fn final_backup_id(run: &str) -> String {
+    format!("{run}{FINAL_BACKUP_SUFFIX}")
+}
+
+/// Returns the run that has taken a backup.
+pub(crate) fn run_of_backup(backup: &str) -> &str {
+    manifest_file(backup).0
+}
+
+/// Returns the run that has taken a backup, and the name of the manifest among its files. No run takes both kinds of second backup.
 fn manifest_file(backup: &str) -> (&str, &'static str) {
-    backup.strip_suffix(SECOND_BACKUP_SUFFIX).map_or((backup, BACKUP), |run| (run, SECOND_BACKUP))
+    let run = backup.strip_suffix(SECOND_BACKUP_SUFFIX).or_else(|| backup.strip_suffix(FINAL_BACKUP_SUFFIX));
+    run.map_or((backup, BACKUP), |run| (run, SECOND_BACKUP))
 }
 
 impl State {

@@ -75,16 +75,16 @@ assert_old_data_kept() {
 # old, before any member stops. `release_staging` lets it go on.
 held_in_staging() {
   mkdir -p "$WORK/holding"
-  cat >"$WORK/holding/rm" <<SCRIPT
+  cat >"$WORK/holding/mv" <<SCRIPT
 #!/bin/sh
 for path; do :; done
-if [ "\${path##*/}" = snapshot.db ] && [ -d "\${path%/*}/data" ] && [ -e "$WORK/held" ]; then
+if [ "\${path##*/}" = db ] && [ -e "$WORK/held" ]; then
   echo \$\$ >>"$WORK/held"
   while [ -e "$WORK/held" ]; do sleep 0.1; done
 fi
-exec $(type -P rm) "\$@"
+exec $(type -P mv) "\$@"
 SCRIPT
-  chmod +x "$WORK/holding/rm"
+  chmod +x "$WORK/holding/mv"
   : >"$WORK/held"
   on_exit release_staging
   PATH=$WORK/holding:$PATH in_background "$@" -auto-approve

@@ -407,6 +407,11 @@ impl Listing {
     }
 }
 
+/// Returns the snapshot among the plain files of a backup.
+pub(crate) fn snapshot_in(dir: &Path) -> PathBuf {
+    dir.join(SNAPSHOT)
+}
+
 /// Whether a directory could be a backup. The manifest is not read.
 pub fn has_manifest(dir: &Path) -> bool {
     dir.join(FILE).is_file()

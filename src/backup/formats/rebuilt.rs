@@ -22,7 +22,7 @@ pub(in crate::backup) fn open_path(path: &Path, scratch: &Path) -> Result<Histor
     open(File::open(path).map_err(|error| BackupError::file(path, &error))?, path, scratch)
 }
 
-pub(in crate::backup) fn error(path: &Path, error: BoltError) -> BackupError {
+pub(crate) fn error(path: &Path, error: BoltError) -> BackupError {
     match error {
         BoltError::Io(error) => BackupError::file(path, &error),
         other => BackupError::not_a_snapshot(path, &other),

@@ -59,6 +59,7 @@ impl Manifest {
             served_until: taken_at,
             cluster_id: self.cluster_id,
             revision: self.v3.as_ref().map(|v3| v3.revision),
+            raft_index: self.raft_index,
             record: self.identity.clone(),
             is_scheduled: self.is_scheduled(),
             interval: self.interval,

@@ -52,6 +52,7 @@ fn backup_of(base: &Base) -> KnownBackup {
         revision: Some(base.revision),
         record: None,
         is_scheduled: true,
+        raft_index: Default::default(),
         interval: None,
         is_moment: false,
     }

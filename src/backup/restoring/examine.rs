@@ -58,14 +58,7 @@ impl Examined {
 pub(crate) enum ExamineBy {
     Keys,
     /// It only has to start. The members are then compared with the file.
-    Start {
-        bump: Option<u64>,
-    },
-    /// Its keys are read only if it has no `HashKV`, or if the manifest has their digest. `bump` is the members'
-    /// `--bump-revision`, which changes the hash.
-    Hash {
-        bump: Option<u64>,
-    },
+    Start,
 }
 
 pub(crate) async fn examine(
@@ -90,16 +83,13 @@ async fn examine_v3(
     let Some(snapshot) = &opened.snapshot else { return Ok(None) };
     let data_dir = work_dir.join("v3");
     let recorded_keys = match by {
-        ExamineBy::Start { .. } => None,
-        _ => opened.kept.manifest.v3.as_ref().and_then(|recorded| recorded.keys.as_ref()),
+        ExamineBy::Start => None,
+        ExamineBy::Keys => opened.kept.manifest.v3.as_ref().and_then(|recorded| recorded.keys.as_ref()),
     };
-    let bump = match by {
-        ExamineBy::Keys => None,
-        ExamineBy::Start { bump } | ExamineBy::Hash { bump } => bump,
-    };
-    release.restore_snapshot(&snapshot.path, &data_dir, snapshot.size, bump).await?;
+
+    release.restore_snapshot(&snapshot.path, &data_dir, snapshot.size).await?;
     let trial = TestRestore::start(release, &data_dir, snapshot.size, Start::Plain).await?;
-    let read = read_v3(&trial, if recorded_keys.is_some() { ExamineBy::Keys } else { by }).await;
+    let read = read_v3(&trial, by).await;
     trial.stop().await;
     let removed = tokio::fs::remove_dir_all(&data_dir).await;
     let examined = read?;
@@ -122,10 +112,12 @@ async fn read_v3(trial: &TestRestore, by: ExamineBy) -> Result<ExaminedV3, Backu
     let revision = status.revision;
     let told_down_to = status.downgrade_to;
 
-    let hash_kv = if matches!(by, ExamineBy::Start { .. }) { None } else { hash_of(trial, revision).await? };
-    let keys = match (by, hash_kv) {
-        (ExamineBy::Start { .. }, _) | (ExamineBy::Hash { .. }, Some(_)) => None,
-        _ => Some(trial.client.digest_at(Some(revision)).await.map_err(BackupError::from_restored_copy)?),
+    let (hash_kv, keys) = match by {
+        ExamineBy::Start => (None, None),
+        ExamineBy::Keys => {
+            let keys = trial.client.digest_at(Some(revision)).await.map_err(BackupError::from_restored_copy)?;
+            (hash_of(trial, revision).await?, Some(keys))
+        }
     };
     let alarms = trial.client.alarms().await.map_err(BackupError::from_restored_copy)?;
     let alarms = alarms.into_iter().map(|alarm| alarm.kind).collect();

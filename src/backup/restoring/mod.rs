@@ -2,7 +2,7 @@
 
 mod agreement;
 pub(super) mod assemble;
-pub(crate) mod carried;
+pub(super) mod draft;
 pub(super) mod examine;
 pub(super) mod export;
 pub(super) mod key_scan;

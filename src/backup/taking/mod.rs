@@ -7,6 +7,7 @@ mod receive;
 pub(super) mod relay;
 pub(super) mod request;
 mod root_login;
+pub(super) mod stopped;
 pub(super) mod take;
 pub(super) mod test_restore;
 pub(super) mod v2;

@@ -22,9 +22,9 @@ const BASE_TIMEOUT: Duration = Duration::from_secs(60);
 const BYTES_PER_SECOND: u64 = 4 * 1024 * 1024;
 
 /// The only member of a restored snapshot.
-pub(super) const LONE_NAME: &str = "trial";
+pub(in crate::backup) const LONE_NAME: &str = "trial";
 /// Never listened on and never dialed: a single member has no peers.
-pub(super) const LONE_PEER_URL: &str = "http://localhost:2380";
+pub(in crate::backup) const LONE_PEER_URL: &str = "http://localhost:2380";
 pub(super) const LONE_CLUSTER: &str = "trial=http://localhost:2380";
 
 /// A release's binaries on this machine, verified to run.
@@ -84,7 +84,6 @@ impl Release {
         snapshot: &Path,
         data_dir: &Path,
         size: Bytes,
-        bump: Option<u64>,
     ) -> Result<(), BackupError> {
         // Since 3.6 only etcdutl can restore, and before 3.5 it does not exist.
         let program = if self.dir.join("etcdutl").is_file() { "etcdutl" } else { "etcdctl" };
@@ -92,8 +91,7 @@ impl Release {
         let data_dir = &absolute(data_dir)?;
         // The tool insists on creating its directory, and must not write beside the data directory.
         let restored = data_dir.join("restored");
-        let bump = bump.map(|bump| bump.to_string());
-        let mut args = vec![
+        let args = [
             "snapshot",
             "restore",
             path_text(snapshot)?,
@@ -110,9 +108,7 @@ impl Release {
             "--initial-cluster-token",
             "quorate-trial",
         ];
-        if let Some(bump) = &bump {
-            args.extend(["--bump-revision", bump, "--mark-compacted"]);
-        }
+
         let deadline = deadline_for(size);
         self.run(ToolRun { program, args: &args, api: "3", input: Some(snapshot), output: Some(data_dir), deadline })
             .await?;

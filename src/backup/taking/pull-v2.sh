@@ -1,11 +1,11 @@
 # shellcheck shell=sh
-# Creates a v2 backup in a private directory, prints it as a tar.gz, and always removes it. Arguments: ETCDCTL DATA WAL.
+# Creates a v2 backup in a private directory, prints it as a tar.gz, and always removes it. Arguments: ETCDCTL MEMBER WAL.
 #
 # etcdctl gets copies of the member's files, because it would follow their links, and before 2.3 it has no option for a separate WAL
 # directory. It needs the helpers for files.
 set -f
 umask 077
-etcdctl=$1 snap=$2/member/snap wal=${3:-$2/member/wal}
+etcdctl=$1 snap=$2/snap wal=${3:-$2/wal}
 
 # check-scripts: the directory is private
 main() {

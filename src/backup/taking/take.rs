@@ -63,14 +63,14 @@ struct Parts {
 
 /// The programs whose keys are in a snapshot, as far as they need more than the snapshot.
 #[derive(Clone, Copy, Default)]
-struct SnapshotUsers {
+pub(super) struct SnapshotUsers {
     kubernetes: bool,
     needs_server_token: bool,
 }
 
 impl SnapshotUsers {
     /// Reads up to the whole snapshot. Without one, there are no users.
-    async fn find(snapshot: &Path) -> Self {
+    pub(super) async fn find(snapshot: &Path) -> Self {
         let find = |db: &SnapshotDb| {
             let kubernetes = db.has_kubernetes_keys()?;
             Ok(Self { kubernetes, needs_server_token: kubernetes && db.has_bootstrap_key().unwrap_or(false) })
@@ -93,8 +93,8 @@ struct Attempt<'a> {
 
 /// A verified backup that no listing shows yet. Dropping it removes it.
 pub(in crate::backup) struct HiddenBackup {
-    part: PartDir,
-    manifest: Manifest,
+    pub(super) part: PartDir,
+    pub(super) manifest: Manifest,
     pub hashes: MemberHashes,
 }
 
@@ -240,8 +240,8 @@ async fn test_restore(
         parts.hashes = tested.hashes;
     }
     if let Some(pulled) = pulled {
-        let db = saved.map(|(_, saved)| saved);
-        let (content, checks) = v2::verify_by_restore(request, release, dir, pulled, db).await?;
+        let snapshot_size = saved.map(|(_, saved)| saved.content().size);
+        let (content, checks) = v2::verify_by_restore(request.progress, release, dir, pulled, snapshot_size).await?;
         parts.v2 = Some(content);
         parts.checks.extend(checks);
     }
@@ -279,7 +279,7 @@ async fn pull(
 }
 
 /// Also notes what the snapshot in `dir` needs besides itself. Returns `None` if there is nothing to record.
-fn write_setup(
+pub(super) fn write_setup(
     dir: &Path,
     setup: &ClusterSetup,
     recipients: &[String],

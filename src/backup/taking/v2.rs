@@ -17,6 +17,7 @@ use crate::backup::formats::archive::{self, Contents, PACKED_LIMIT};
 use crate::backup::formats::directory;
 use crate::backup::formats::manifest::{Check, V2_ARCHIVE, V2Content};
 use crate::etcd::{Client, Consistency, EtcdError, V2Tree};
+use crate::host::Host;
 use crate::host::{Command, Output, Privilege};
 use crate::spec::model::Verify;
 use crate::units::{Bytes, Hasher, Sha256};
@@ -61,16 +62,44 @@ pub(in crate::backup) async fn pull(
     let Some(etcdctl) = request.tools.host_etcdctl else {
         return Err(BackupError::NoHostTool { host: request.source.host.label().to_owned() });
     };
-    let path = dir.join(V2_ARCHIVE);
     let before = read_live_tree(request).await?;
     barrier(client).await?;
+    let member_dir = format!("{}/member", part.data_dir);
+    let log = LeftV2Log {
+        host: request.source.host,
+        etcdctl,
+        member_dir: &member_dir,
+        wal_dir: part.wal_dir.unwrap_or_default(),
+    };
+    let pulled = download(&log, dir, request.progress).await?;
+    let after = read_live_tree(request).await?;
+    Ok(Pulled { live: before.zip(after).map(|(before, after)| LiveTrees { before, after }), ..pulled })
+}
+
+/// A member's raft log on its host, with the tool that backs up its v2 keys.
+pub(crate) struct LeftV2Log<'a> {
+    pub host: &'a Host,
+    pub etcdctl: &'a str,
+    /// The directory that has `snap`.
+    pub member_dir: &'a str,
+    /// Empty if the WAL is in that directory too.
+    pub wal_dir: &'a str,
+}
+
+/// Creates the backup on the host, and downloads it.
+pub(super) async fn download(
+    log: &LeftV2Log<'_>,
+    dir: &Path,
+    progress: &(dyn Fn(Progress) + Send + Sync),
+) -> Result<Pulled, BackupError> {
+    let path = dir.join(V2_ARCHIVE);
     let mut attempt = 0;
     let (size, sha256) = loop {
         attempt += 1;
         let mut hash = Hasher::default();
         let mut size = 0;
         let mut reported = 0;
-        let report = |size| (request.progress)(Progress::V2 { done: Bytes(size), within: PULL_TIMEOUT });
+        let report = |size| progress(Progress::V2 { done: Bytes(size), within: PULL_TIMEOUT });
         let inspect = |bytes: &[u8]| {
             hash.update(bytes);
             size += bytes.len() as u64;
@@ -80,10 +109,10 @@ pub(in crate::backup) async fn pull(
             }
         };
         let mut file = Inspected { to: directory::create_file(&path).await?, inspect };
-        let args = [etcdctl, part.data_dir, part.wal_dir.unwrap_or_default()];
+        let args = [log.etcdctl, log.member_dir, log.wal_dir];
         let mut command = Command::script(PULL_V2, &args, &[]).deadline(PULL_TIMEOUT);
         command.privilege = Privilege::Elevated;
-        let output = request.source.host.receive(&command, &mut file, PACKED_LIMIT).await?;
+        let output = log.host.receive(&command, &mut file, PACKED_LIMIT).await?;
         if output.success() {
             file.flush().await.and(file.to.sync_all().await).map_err(|error| BackupError::file(&path, &error))?;
             report(size);
@@ -94,10 +123,7 @@ pub(in crate::backup) async fn pull(
         }
         tokio::fs::remove_file(&path).await.map_err(|error| BackupError::file(&path, &error))?;
     };
-    let after = read_live_tree(request).await?;
-    let contents = archive::read(&path, None).await?;
-    let live = before.zip(after).map(|(before, after)| LiveTrees { before, after });
-    Ok(Pulled { size, sha256, contents, live })
+    Ok(Pulled { size, sha256, contents: archive::read(&path, None).await?, live: None })
 }
 
 /// Without a barrier, 3.x would miss the last acknowledged write, because its commit is not in the WAL yet.
@@ -135,28 +161,28 @@ fn pull_error(output: &Output) -> BackupError {
     BackupError::Tool { command: command.to_owned(), status, said: crate::etcd::quote_untrusted(tail) }
 }
 
-/// Unpacks the backup, starts it, and compares all keys. On 3.x, `db` is the snapshot of the same member.
+/// Unpacks the backup, starts it, and compares all keys. On 3.x, `dir` also has a snapshot of the same member.
 pub(in crate::backup) async fn verify_by_restore(
-    request: &Request<'_>,
+    progress: &(dyn Fn(Progress) + Send + Sync),
     release: &Release,
     dir: &Path,
     pulled: &Pulled,
-    db: Option<&v3::Saved>,
+    snapshot_size: Option<Bytes>,
 ) -> Result<(V2Content, Vec<Check>), BackupError> {
     let mut content = pulled.content();
-    (request.progress)(Progress::Unpacking);
+    progress(Progress::Unpacking);
     let data_dir = dir.join("trial-v2");
     archive::read(&dir.join(V2_ARCHIVE), Some(&data_dir)).await?;
     let mut size = pulled.size;
-    if let Some(saved) = db {
-        v3::install_db(dir, &data_dir, saved).await?;
-        size = Bytes(size.0 + saved.content().size.0);
+    if let Some(snapshot_size) = snapshot_size {
+        v3::install_db(dir, &data_dir, snapshot_size).await?;
+        size = Bytes(size.0 + snapshot_size.0);
     }
     let within = deadline_for(size);
-    (request.progress)(Progress::Starting { within });
+    progress(Progress::Starting { within });
     let network = Network::isolate(release.listens_on).await;
     let copy = TestRestore::start(release, &data_dir, size, Start::ForceNewCluster { network: &network }).await?;
-    (request.progress)(Progress::Comparing { within });
+    progress(Progress::Comparing { within });
     let restored = copy.client.v2_tree(Consistency::Linearizable).await;
     copy.stop().await;
     let removed = tokio::fs::remove_dir_all(&data_dir).await;
@@ -165,7 +191,7 @@ pub(in crate::backup) async fn verify_by_restore(
     let digest = restored.digest();
     let outcome = match &pulled.live {
         Some(live) => compare(live, &restored)?,
-        None => format!("{} are readable; not compared, because the members' v2 API is off", digest.keys),
+        None => format!("{} are readable; not compared, because no member serves the v2 API", digest.keys),
     };
     let check = Check {
         what: "test restore, all v2 keys and directories".to_owned(),

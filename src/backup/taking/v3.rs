@@ -23,7 +23,7 @@ use crate::etcd::{Client, KeysHash, SnapshotDb};
 use crate::units::{Bytes, Hinted, RaftIndex, Revision};
 
 /// The size of the digest at the end of a snapshot, which is not part of the database.
-const TRAILER_SIZE: u64 = 32;
+pub(in crate::backup) const TRAILER_SIZE: u64 = 32;
 /// Progress is reported in steps of this many bytes.
 const PROGRESS_STEP: u64 = 256 * 1024;
 
@@ -135,7 +135,7 @@ pub(in crate::backup) async fn verify_by_restore(
     let restore = async {
         let within = deadline_for(size);
         (request.progress)(Progress::Restoring { within });
-        release.restore_snapshot(&path, &data_dir, size, None).await?;
+        release.restore_snapshot(&path, &data_dir, size).await?;
         (request.progress)(Progress::Starting { within });
         // The restore command of some releases has been observed to modify its input file.
         let (copy, intact) =
@@ -243,13 +243,13 @@ async fn compare(
 }
 
 /// Copies the database of a saved snapshot, without its trailing digest, to `member/snap/db` in a data directory.
-pub(in crate::backup) async fn install_db(dir: &Path, data_dir: &Path, saved: &Saved) -> Result<(), BackupError> {
+pub(in crate::backup) async fn install_db(dir: &Path, data_dir: &Path, size: Bytes) -> Result<(), BackupError> {
     let from = dir.join(SNAPSHOT);
     let to = data_dir.join("member/snap/db");
     if let Some(parent) = to.parent() {
         tokio::fs::create_dir_all(parent).await.map_err(|error| BackupError::file(parent, &error))?;
     }
-    copy_database(&from, &to, saved.facts.size).await
+    copy_database(&from, &to, size).await
 }
 
 /// Copies the database out of a snapshot of this size, without its trailing digest.

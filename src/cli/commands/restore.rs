@@ -14,7 +14,6 @@ use crate::cli::source::{GoingBackOptions, KeyOptions, SourceOptions, TrustOptio
 use crate::cli::{again, session};
 use crate::facts::data_swap::UNLEASED;
 use crate::plan::commands::restore::Begin;
-use crate::plan::model::RestoreChoices;
 use crate::plan::rules::PlanRule;
 use crate::session::copy::check_state_is_free_for_copy;
 use crate::session::frontend::Frontend;
@@ -40,9 +39,7 @@ pub(in crate::cli) struct RestoreArgs {
     trust: TrustOptions,
     #[command(flatten)]
     going_back: GoingBackOptions,
-    /// Do not back up the cluster first, as may be necessary if it is damaged.
-    #[arg(long, conflicts_with = "keys")]
-    skip_backup: bool,
+
     /// Leave out all keys that have a lease, both the backup's and today's.
     #[arg(long, conflicts_with_all = ["keys", "restore_leases"])]
     without_leased_keys: bool,
@@ -56,7 +53,7 @@ pub(in crate::cli) struct RestoreArgs {
     #[arg(long, value_name = "CLUSTER", requires = "as_copy")]
     copy_of: Option<ClusterName>,
     /// Only install what members have lost, such as a unit or certificates, from the newest backup. No data changes.
-    #[arg(long, group = "source", conflicts_with_all = ["keys", "going_back", "skip_backup", "without_leased_keys", "from_scratch", "as_copy"])]
+    #[arg(long, group = "source", conflicts_with_all = ["keys", "going_back",  "without_leased_keys", "from_scratch", "as_copy"])]
     missing_files: bool,
 
     /// The branch to restore, if the cluster has forked and the declared hosts are empty.
@@ -82,7 +79,7 @@ impl SpecCommand for RestoreArgs {
     const DOES_WORK: bool = true;
 
     fn run(&self, context: &Context) -> Result<Exit, Failure> {
-        let choices = RestoreChoices { skips_backup: self.skip_backup, ..self.going_back.choices() };
+        let choices = self.going_back.choices();
         let access = BackupAccess { branch: self.branch, ..self.trust.access() };
         let mut resume_options = again::identity_options(&access.identity_files);
         resume_options.extend(self.trust.option());

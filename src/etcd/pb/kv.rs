@@ -199,14 +199,6 @@ pub mod event {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, prost::Message)]
-pub struct LeaseGrantRequest {
-    #[prost(int64, tag = "1")]
-    pub ttl: i64,
-    #[prost(int64, tag = "2")]
-    pub id: i64,
-}
-
 #[derive(Clone, PartialEq, prost::Message)]
 pub struct LeaseLeasesResponse {
     #[prost(message, repeated, tag = "2")]

@@ -44,6 +44,7 @@ impl Driver<'_> {
         if ending == Ending::Succeeded && !self.performer.plan.kind.ends_cluster() {
             self.report_late_problems(stop).await?;
         }
+        self.performer.report_consequences(ending == Ending::Succeeded);
         Ok(ending)
     }
 

@@ -8,7 +8,7 @@ use crate::erased::join_all;
 use crate::execute::effects::member::{copy_timeout, install_binary};
 use crate::execute::effects::{Performer, done, failed, settings, skipped};
 use crate::execute::gates::observer::Observer;
-use crate::execute::interfaces::environment::RevisionBump;
+use crate::execute::interfaces::environment::EditedData;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{Gate, MemberReplacement, Plan, ReplaceAction, Replacement, ReplacementPhase, Step, StepId};
@@ -18,7 +18,7 @@ use crate::units::{Bytes, Fix, Hinted, MemberName, Problem, Span};
 
 /// Stages copies of the rollback points on all hosts in parallel, while the members are running.
 pub async fn stage_all_data(
-    performer: &Performer<'_>,
+    performer: &mut Performer<'_>,
     step: &Step,
     id: Option<&str>,
     members: &BTreeMap<MemberName, MemberReplacement>,
@@ -32,21 +32,14 @@ pub async fn stage_all_data(
         size += staged.size.0;
         already += u32::from(!staged.copied);
     }
-    bump_staged(performer, step, id).await?;
+    if performer.plan.carry_over().is_some() {
+        let older_data = performer.world.older_data;
+        let turn = performer.turn_of_all(step)?;
+        let edited = older_data.draft_points(&turn, id).await?;
+        older_data.install_draft(&turn, id).await?;
+        performer.edited = Some(edited);
+    }
     Ok(done(Detail::DataReady { size: Bytes(size), already }))
-}
-
-/// Gives every staged copy the database of the longest log, bumped. A member skips the entries that its database has already,
-/// so those with a shorter log catch up without applying any twice.
-async fn bump_staged(performer: &Performer<'_>, step: &Step, id: &str) -> Result<(), ExecuteError> {
-    let Some(replacement) = performer.plan.replacement() else { return Ok(()) };
-    let Some(amount) = replacement.bump_revision else { return Ok(()) };
-    let longest = replacement.first.first().ok_or(ExecuteError::NoMembers)?;
-    let point =
-        replacement.members.get(longest).and_then(|member| member.copy_of.as_ref()).ok_or(ExecuteError::NoMembers)?;
-    let targets = replacement.members.iter().map(|(name, member)| (name, member.data_dir.as_str())).collect();
-    let order = RevisionBump { amount, sources: vec![(longest, &point.data)], targets, staged_id: Some(id) };
-    performer.bump_revision(step, longest, &order).await
 }
 
 async fn stage_data(
@@ -72,8 +65,7 @@ const PEER_LOSS_DELAY: Duration = Duration::from_millis(300);
 /// seconds to transfer leadership. If any member does not stop, the others are restarted, because no data has been
 /// replaced yet.
 pub async fn stop_all(
-    performer: &Performer<'_>,
-    step: &Step,
+    performer: &mut Performer<'_>,
     members: &[MemberName],
     timeout: Span,
     observer: &mut Observer<'_>,
@@ -85,11 +77,7 @@ pub async fn stop_all(
     if finishes && let Some(reason) = quorum_started_since_plan(performer.plan, running(performer, members).await?) {
         return Ok(EffectResult::refusal(reason, vec![Fix::from(DATA_LOSS_HINT)]));
     }
-    if let (true, Some(host_work), Some(first)) =
-        (performer.plan.request.undoes_restore(), performer.world.host_work, members.first())
-    {
-        host_work.read_holdings(&performer.turn(step, first)).await?;
-    }
+
     let observation = observer.observation(&[], false).await;
     let leader = observation.leader().cloned();
     if let Some(refused) = check_bump_suffices(performer, leader.as_ref()).await? {
@@ -130,6 +118,7 @@ pub async fn stop_all(
         }
     }
     if errors.is_empty() {
+        performer.stopped_together.extend(stopped.into_iter().cloned());
         let took_ms = u64::try_from(started_at.elapsed().as_millis()).unwrap_or(u64::MAX);
         return Ok(done(Detail::AllStopped { took_ms }));
     }
@@ -138,13 +127,15 @@ pub async fn stop_all(
     Ok(failed(observed, fixes))
 }
 
-/// The bump was chosen when the plan was made, and clients have gone on writing.
+/// Clients have gone on writing since the user chose the bump.
 async fn check_bump_suffices(
     performer: &Performer<'_>,
     leader: Option<&MemberName>,
 ) -> Result<Option<EffectResult>, ExecuteError> {
     let is_resumed = performer.plan.replacement().is_some_and(|replacement| replacement.id.is_some());
-    let (Some(bumped), Some(leader), false) = (performer.bumped_to, leader, is_resumed) else { return Ok(None) };
+    let is_given = performer.plan.request.choices.bump_revision.is_some();
+    let bumped = performer.edited.filter(|edited| edited.is_bumped && is_given && !is_resumed);
+    let (Some(EditedData { revision: bumped, .. }), Some(leader)) = (bumped, leader) else { return Ok(None) };
     let Ok(status) = performer.world.member(leader)?.client.status().await else { return Ok(None) };
     Ok((status.revision >= bumped).then(|| {
         let reason =
@@ -185,15 +176,13 @@ pub fn quorum_started_since_plan(plan: &Plan, running: usize) -> Option<String> 
 
 async fn stop_one(performer: &Performer<'_>, name: &MemberName, timeout: Span) -> Result<StopOutcome, ExecuteError> {
     let member = performer.world.member(name)?;
-    if let Some(host_work) = performer.world.host_work {
-        host_work.stop_following(name).await;
-    }
+
     // If the disk has filled up since the data was staged, the member would not start again with any data.
     Ok(member.runtime.stop(timeout.duration(), Room::ForStart).await?)
 }
 
 /// Restarts the stopped members, and returns one sentence about each.
-async fn restart_stopped(performer: &Performer<'_>, stopped: &[&MemberName]) -> Vec<Problem> {
+pub(super) async fn restart_stopped(performer: &Performer<'_>, stopped: &[&MemberName]) -> Vec<Problem> {
     let each = stopped.iter().map(async |name| {
         let started = match performer.world.member(name) {
             Ok(member) => member.runtime.start(START_WATCH).await.map_err(ExecuteError::from),
@@ -249,7 +238,7 @@ pub async fn mark(performer: &Performer<'_>, step: &Step, replacement: &Replacem
     }
     let replacement = Replacement {
         id: Some(replacement_id(performer, replacement.id.as_deref()).to_owned()),
-        has_holdings: replacement.has_holdings || performer.has_carried,
+        has_holdings: replacement.has_holdings || performer.edited.is_some_and(|edited| edited.has_other_holdings),
         restores_leases: performer.plan.request.choices.restores_leases,
         restores_users: performer.plan.request.choices.restores_users,
         ..replacement.clone()
@@ -311,42 +300,8 @@ pub async fn replace_binary(
     }
 }
 
-/// Starts the members, and gives them the leased keys that changed while their data was staged.
-pub async fn start(
-    performer: &Performer<'_>,
-    step: &Step,
-    members: &[MemberName],
-    corrected: &[MemberName],
-    observer: &mut Observer<'_>,
-) -> Performed {
-    let mut starting = std::pin::pin!(performer.start_together(members, corrected, observer));
-    let (Some(host_work), Some(first)) = (performer.world.host_work, members.first()) else { return starting.await };
-    // A start is watched for a while after the member serves, and clients are back by then.
-    let turn = performer.turn(step, first);
-    let mut replaying = host_work.replay_late_changes(&turn);
-    tokio::select! {
-        started = &mut starting => {
-            if matches!(started, Ok(EffectResult::Done { .. })) {
-                replaying.await;
-            }
-            started
-        }
-        () = &mut replaying => starting.await,
-    }
-}
-
-/// Removes the marker files and any unused copies. They keep an undone restore unfinished until its data is bumped too.
-pub async fn end(
-    performer: &Performer<'_>,
-    step: &Step,
-    members: &BTreeMap<MemberName, MemberReplacement>,
-    bump_revision: Option<u64>,
-) -> Performed {
-    if let Some(amount) = bump_revision {
-        let targets: Vec<_> = members.iter().map(|(name, member)| (name, member.data_dir.as_str())).collect();
-        let order = RevisionBump { amount, sources: targets.clone(), targets, staged_id: None };
-        performer.bump_revision(step, members.keys().next().ok_or(ExecuteError::NoMembers)?, &order).await?;
-    }
+/// Removes the marker files and any unused copies.
+pub async fn end(performer: &Performer<'_>, members: &BTreeMap<MemberName, MemberReplacement>) -> Performed {
     let each = members.iter().map(async |(name, member)| {
         let host = performer.world.member(name)?.host;
         Ok::<_, ExecuteError>(host.unmark_replacement(paths(member)).await?)
@@ -358,7 +313,7 @@ pub async fn end(
 }
 
 /// Returns the ID of the run that started the replacement, which is this run unless the plan names another.
-fn replacement_id<'a>(performer: &Performer<'a>, id: Option<&'a str>) -> &'a str {
+pub(super) fn replacement_id<'a>(performer: &Performer<'a>, id: Option<&'a str>) -> &'a str {
     id.unwrap_or(performer.run)
 }
 

@@ -1,6 +1,7 @@
 //! Performs the effects that the engine asks for, by dispatching each to the module that implements it.
 
 mod auth;
+mod carry_over;
 mod compare;
 mod compare_keys;
 mod creation;
@@ -35,7 +36,6 @@ mod take_backup;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::backup::ExaminedV3;
 use crate::backup::MemberHashes;
 use crate::clock::millis;
 use crate::execute::effects::log_watch::LogWatch;
@@ -45,11 +45,13 @@ use crate::execute::effects::membership::{Task, peer_urls};
 use crate::execute::effects::rollback::roll_back;
 use crate::execute::engine::can_roll_back;
 use crate::execute::gates::observer::Observer;
-use crate::execute::interfaces::environment::{Environment, Events, HostWork, RevisionBump, Turn};
+use crate::execute::interfaces::environment::{EditedData, StoredBackup};
+use crate::execute::interfaces::environment::{Environment, Events, HostWork, Turn};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{Action, ClusterOp, HandOver, MemberAction, Operation, Plan, Step, StepId, TurnOp};
+use crate::plan::rules::PlanRule;
 use crate::runtime::SentTurn;
 use crate::runtime::{PreflightOutcome, PreparedSwap};
 use crate::units::{Bytes, Fix, Hinted, MemberName, Problem, Timestamp, Version, one_line};
@@ -81,12 +83,15 @@ pub struct Performer<'a> {
     early_checks: early_checks::EarlyChecks<'a>,
     /// The current member's turn, if its host was sent all of it at the stop.
     sent_turn: Option<SentTurn>,
-    /// What the test restore of this run has found.
-    test_restored: Option<ExaminedV3>,
-    /// This run has given the restored data today's leases or users.
-    has_carried: bool,
-    /// The revision that this run has bumped the restored data to. A nightly job may have replaced the file since.
-    bumped_to: Option<crate::units::Revision>,
+    /// What this run has made of the older data so far.
+    edited: Option<EditedData>,
+    is_survivor_bumped: std::cell::Cell<bool>,
+    /// The members that were running when all were stopped.
+    stopped_together: Vec<MemberName>,
+    /// The backup that a final one completes.
+    first_backup: Option<StoredBackup>,
+    /// Names the backup of the data that the run has replaced, for its last lines.
+    undo_hint: Option<Problem>,
 }
 
 impl<'a> Performer<'a> {
@@ -108,15 +113,27 @@ impl<'a> Performer<'a> {
             backup_hashes: MemberHashes::new(),
             early_checks: early_checks::EarlyChecks::default(),
             sent_turn: None,
-            test_restored: None,
-            has_carried: false,
-            bumped_to: None,
+            edited: None,
+            is_survivor_bumped: false.into(),
+            stopped_together: Vec::new(),
+            first_backup: None,
+            undo_hint: None,
         }
     }
 
     /// Reports the lines logged during the run that are neither expected nor harmless.
     pub async fn report_unexpected_log_lines(&self) {
         self.logs.report_unexpected(self.world, self.plan, self.events).await;
+    }
+
+    /// Reports what the user needs to know once the run is over.
+    pub fn report_consequences(&self, has_succeeded: bool) {
+        if let Some(note) = self.plan.warnings.iter().find(|note| has_succeeded && note.is(PlanRule::RevisionsGoBack)) {
+            self.notice(Problem::observed("the revision has gone back").fixes(note.fixes.clone()));
+        }
+        if let Some(hint) = &self.undo_hint {
+            self.notice(hint.clone());
+        }
     }
 
     /// Returns a watch of what the members have logged since the run's first effect.
@@ -129,6 +146,7 @@ impl<'a> Performer<'a> {
     /// run.
     pub async fn clean_up(&mut self) {
         self.early_backup = None;
+        self.first_backup = None;
         rollback_point::discard_unused(self).await;
         data_move::discard_unused(self).await;
         for name in std::mem::take(&mut self.prepared).into_keys() {
@@ -263,13 +281,11 @@ impl<'a> Performer<'a> {
                 let compare = async || restore::compare(self, backup, former_members).await;
                 compare::across_elections(self.world, compare).await
             }
-            ClusterOp::StopAll { members, timeout } => {
-                data_swap::stop_all(self, step, members, *timeout, observer).await
-            }
+            ClusterOp::StopAll { members, timeout } => data_swap::stop_all(self, members, *timeout, observer).await,
+            ClusterOp::CarryOver(order) => carry_over::carry_over(self, step, order).await,
+            ClusterOp::FinalBackup(order) => carry_over::back_up_left_data(self, step, order).await,
             ClusterOp::MarkReplacement(replacement) => data_swap::mark(self, step, replacement).await,
-            ClusterOp::EndReplacement { members, bump_revision, .. } => {
-                data_swap::end(self, step, members, *bump_revision).await
-            }
+            ClusterOp::EndReplacement { members, .. } => data_swap::end(self, members).await,
             ClusterOp::InstallMember(action) => {
                 self.world.backups.install(self.run, action).await.map(|()| done(Detail::Nothing))
             }
@@ -277,9 +293,7 @@ impl<'a> Performer<'a> {
                 self.host_work()?.uninstall(&self.turn(step, member)).await.map(|()| done(Detail::Nothing))
             }
             ClusterOp::CreateMember(action) => self.create(action).await,
-            ClusterOp::StartTogether { members, corrected } => {
-                data_swap::start(self, step, members, corrected, observer).await
-            }
+            ClusterOp::StartTogether { members, corrected } => self.start_together(members, corrected, observer).await,
         }
     }
 
@@ -297,17 +311,9 @@ impl<'a> Performer<'a> {
         Turn { plan: self.plan, run: self.run, step: step.id, member, events: self.events }
     }
 
-    /// `source` is the member whose host has the database.
-    async fn bump_revision(
-        &self,
-        step: &Step,
-        source: &MemberName,
-        order: &RevisionBump<'_>,
-    ) -> Result<(), ExecuteError> {
-        let turn = self.turn(step, source);
-        let revision = self.host_work()?.bump_revision(&turn, order).await?;
-        self.notice(format!("the revision is bumped to {revision}"));
-        Ok(())
+    /// Returns the turn of a step that concerns all members.
+    fn turn_of_all<'t>(&'t self, step: &Step) -> Result<Turn<'t>, ExecuteError> {
+        Ok(self.turn(step, self.world.members.keys().next().ok_or(ExecuteError::NoMembers)?))
     }
 
     pub(super) fn timestamp(&self) -> Timestamp {

@@ -3,25 +3,24 @@
 
 use std::collections::BTreeMap;
 
-use crate::backup::{Assembled, BackupFile, ExamineBy, ExaminedV3, v2_compare};
+use crate::backup::{Assembled, BackupFile, ExaminedV3, v2_compare};
 use crate::erased::join_all;
 use crate::etcd::Record;
-use crate::etcd::snapshot::read_trailer;
 use crate::etcd::{Consistency, EtcdAdmin, EtcdError, KeyDigest};
 use crate::execute::effects::member::with_fatal_message;
 use crate::execute::effects::take_backup::EarlyBackup;
 use crate::execute::effects::{Performer, done, failed, skipped};
 use crate::execute::interfaces::environment::OpenBackup;
+use crate::execute::interfaces::environment::{EditedData, ExpectedKeys};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::host::TRANSFER_STALL;
 use crate::journal::{Detail, EffectResult, KeysCompared};
 use crate::knowledge::RestoreMeans;
-use crate::plan::base::layout;
-use crate::plan::model::{Plan, RestoreAction, RestoreMember, RestoreSource, Step};
+use crate::plan::model::{RestoreAction, RestoreMember, RestoreSource, Step};
 use crate::plan::preconditions::data_swap::offer_of_undo;
 use crate::runtime::TrialOutcome;
-use crate::runtime::{Identity, RestoreFrom, RestoreRequest, Site, StagedRestore};
+use crate::runtime::{RestoreFrom, RestoreRequest, Site, StagedRestore};
 use crate::site::Trial;
 use crate::spec::model::Verify;
 use crate::units::MemberId;
@@ -30,9 +29,6 @@ use crate::units::{Bytes, MemberName, Revision, fix, quorate};
 /// How often to compare the members with each other when the backup has no reference digest. Clients may write in
 /// between.
 const MAX_ATTEMPTS: u32 = 5;
-
-/// How many keys of a large backup each restored member is asked for.
-const SAMPLED_KEYS: usize = 32;
 
 /// Assembles a whole cluster from a v2 backup on this machine. A set that an earlier run has packed is reused.
 pub async fn assemble_all(performer: &Performer<'_>, action: &RestoreAction) -> Performed {
@@ -51,7 +47,7 @@ pub async fn assemble_all(performer: &Performer<'_>, action: &RestoreAction) -> 
 /// So does the backup of the cluster that is replaced.
 pub async fn stage_all(performer: &mut Performer<'_>, step: &Step, action: &RestoreAction) -> Performed {
     let (staged, backup) = {
-        let mut staging = std::pin::pin!(carry_and_stage(performer, step, action));
+        let mut staging = std::pin::pin!(stage_and_try(performer, step, action));
         let mut backup = std::pin::pin!(EarlyBackup::take(performer, step));
         tokio::select! {
             staged = &mut staging => (staged?, backup.await),
@@ -62,59 +58,45 @@ pub async fn stage_all(performer: &mut Performer<'_>, step: &Step, action: &Rest
         return Ok(failure);
     }
     performer.early_backup = backup;
-    performer.has_carried = staged.has_carried;
-    performer.bumped_to = staged.bumped_to;
-    performer.test_restored = staged.test_restored;
+    performer.edited = staged.edited;
     Ok(done(staged.detail))
 }
 
 /// What the later steps need to know about the staged data.
 struct Staged {
-    has_carried: bool,
-    bumped_to: Option<Revision>,
-    test_restored: Option<ExaminedV3>,
+    edited: Option<EditedData>,
     failed_trial: Option<EffectResult>,
     detail: Detail,
 }
 
-async fn carry_and_stage(
-    performer: &Performer<'_>,
-    step: &Step,
-    action: &RestoreAction,
-) -> Result<Staged, ExecuteError> {
-    let has_carried = match (performer.world.host_work, action.members.keys().next()) {
-        (Some(work), Some(first)) => {
-            work.carry_over(&performer.turn(step, first), restore_id(performer, action)).await?
-        }
-        _ => false,
-    };
+async fn stage_and_try(performer: &Performer<'_>, step: &Step, action: &RestoreAction) -> Result<Staged, ExecuteError> {
+    let id = restore_id(performer, action);
     let restore = performer.world.backups.opened(&action.backup)?;
     let set = match action.means {
-        RestoreMeans::ForceNewCluster => performer.world.backups.assembled(restore_id(performer, action), action)?,
+        RestoreMeans::ForceNewCluster => performer.world.backups.assembled(id, action)?,
         RestoreMeans::EtcdctlSnapshotRestore | RestoreMeans::EtcdutlSnapshotRestore => None,
     };
-    let peers: Vec<(MemberName, Vec<String>)> =
-        action.members.iter().map(|(name, member)| (name.clone(), member.peer_urls.clone())).collect();
-    let bump = bump(performer).await?;
-    let bumped_to = bump.as_ref().map(|bump| bump.target);
-    let bump_revision = bump.map(|bump| bump.argument);
-    let stager = Stager { performer, step, action, restore, set: set.as_deref(), peers: &peers, bump_revision };
-    let each = action.members.iter().map(async |(name, member)| {
-        let staged = stager.stage(name, member).await?;
-        Ok::<_, ExecuteError>((name, staged, stager.try_start(name, member).await?))
-    });
-    let (all_staged, tested) = tokio::join!(join_all(each), stager.test_restore(has_carried));
-    if tested.is_err() || all_staged.iter().any(Result::is_err) {
+    let stager = Stager { performer, step, action, restore, set: set.as_deref() };
+    let each =
+        action.members.iter().map(async |(name, member)| stager.stage(name, member).await.map(|staged| (name, staged)));
+    let (all_staged, edited) = tokio::join!(join_all(each), stager.draft());
+    if edited.is_err() || all_staged.iter().any(Result::is_err) {
         // Damage explains any other error.
         performer.world.backups.verify_opened(&action.backup).await?;
     }
-    let test_restored = tested?;
+    let edited = edited?;
+    let all_staged = all_staged.into_iter().collect::<Result<Vec<_>, _>>()?;
+    if edited.is_some() {
+        performer.world.older_data.install_draft(&performer.turn_of_all(step)?, id).await?;
+    }
+    let mut failed_trial = None;
+    for trial in join_all(action.members.iter().map(|(name, member)| stager.try_start(name, member))).await {
+        failed_trial = failed_trial.or(trial?);
+    }
+
     let mut size = 0;
     let mut already = 0;
-    let mut failed_trial = None;
-    for staged in all_staged {
-        let (name, staged, failure) = staged?;
-        failed_trial = failed_trial.or(failure);
+    for (name, staged) in all_staged {
         if !staged.left.is_empty() {
             performer.notice(format!(
                 "{name}: {} in its data directory is large, so it stays with the data that is moved aside",
@@ -124,34 +106,7 @@ async fn carry_and_stage(
         size += staged.size.0;
         already += u32::from(staged.already);
     }
-    Ok(Staged {
-        has_carried,
-        bumped_to,
-        test_restored,
-        failed_trial,
-        detail: Detail::DataReady { size: Bytes(size), already },
-    })
-}
-
-/// The plan's test restore says nothing about a snapshot that the run has edited.
-fn is_tested_in_run(plan: &Plan, has_carried: bool) -> bool {
-    plan.defers_test_restore() || (has_carried && plan.declared.backup.verify == Verify::Restore)
-}
-
-/// A revision bump, computed for one snapshot.
-struct Bump {
-    /// The revision that members start at: the snapshot's, plus what the user asked for.
-    target: Revision,
-    /// The value of `--bump-revision`. etcd adds it to the revision of the last record, which may be below the snapshot's.
-    argument: u64,
-}
-
-async fn bump(performer: &Performer<'_>) -> Result<Option<Bump>, ExecuteError> {
-    let Some(backup) = performer.plan.restored_from() else { return Ok(None) };
-    let Some(amount) = backup.bump_revision else { return Ok(None) };
-    let Some(revisions) = performer.world.backups.revisions(&backup.id).await? else { return Ok(None) };
-    let target = Revision(revisions.current.0.saturating_add(amount));
-    Ok(Some(Bump { target, argument: target.0 - revisions.last_record.0 }))
+    Ok(Staged { edited, failed_trial, detail: Detail::DataReady { size: Bytes(size), already } })
 }
 
 /// The inputs for staging each member's data.
@@ -161,20 +116,26 @@ struct Stager<'a> {
     action: &'a RestoreAction,
     restore: OpenBackup<'a>,
     set: Option<&'a [Assembled]>,
-    peers: &'a [(MemberName, Vec<String>)],
-    bump_revision: Option<u64>,
 }
 
 impl Stager<'_> {
-    async fn test_restore(&self, has_carried: bool) -> Result<Option<ExaminedV3>, ExecuteError> {
-        if !is_tested_in_run(self.performer.plan, has_carried) {
+    /// Edits a snapshot on the controller. A cluster with v2 keys is assembled as it is.
+    async fn draft(&self) -> Result<Option<EditedData>, ExecuteError> {
+        let Self { performer, step, action, .. } = *self;
+        if action.means == RestoreMeans::ForceNewCluster {
             return Ok(None);
         }
-        (self.performer.events)(Event::slow_operation(self.step.id, "test restore", None));
-        let bump = self.bump_revision;
-        let is_large = self.restore.snapshot.is_some_and(BackupFile::is_large);
-        let by = if is_large { ExamineBy::Start { bump } } else { ExamineBy::Hash { bump } };
-        Ok(self.performer.world.backups.examine(&self.action.backup, by).await?.v3)
+        let older_data = performer.world.older_data;
+        let edited =
+            older_data.draft_backup(&performer.turn_of_all(step)?, restore_id(performer, action), action).await?;
+        // The plan's test restore says nothing about records that the run has added.
+        if action.tests_restore
+            || (edited.has_other_holdings && performer.plan.declared.backup.verify == Verify::Restore)
+        {
+            (performer.events)(Event::slow_operation(step.id, "test restore", None));
+            older_data.test_draft().await?;
+        }
+        Ok(Some(edited))
     }
 
     /// Returns a failure if the member exits on a copy of its staged data. One that is only slow, or cannot be kept away from its
@@ -197,9 +158,6 @@ impl Stager<'_> {
         let action = self.action;
         let target = performer.world.member(name)?;
         let id = restore_id(performer, action);
-        let token = format!("quorate-restore-{id}");
-        let tool = layout::staged(&performer.world.cluster.runtime, &action.version, action.means.tool());
-        let features = performer.world.knowledge.features(&action.version);
         let (from, file, disk_needed) = match self.set {
             Some(set) => {
                 let packed = set.iter().find(|stage| stage.member == *name).map(|stage| &stage.packed);
@@ -214,18 +172,7 @@ impl Stager<'_> {
                 })?;
                 let file = BackupFile { sha256: self.restore.trailer.unwrap_or(file.sha256), ..file };
                 let size = file.size;
-                let identity = Identity { name, initial_cluster: self.peers, token: &token };
-                let unsupported_arch = features.unsupported_arch(target.arch);
-                (
-                    RestoreFrom::Snapshot {
-                        tool: &tool,
-                        identity,
-                        unsupported_arch,
-                        bump_revision: self.bump_revision,
-                    },
-                    file,
-                    size,
-                )
+                (RestoreFrom::Snapshot, file, size)
             }
         };
         let site = Site { data_dir: member.data_dir.clone(), wal_dir: member.wal_dir.clone(), ..target.site.clone() };
@@ -245,53 +192,24 @@ impl Stager<'_> {
     }
 }
 
-/// Compares every member with the verified contents of the backup, key by key or by `HashKV`. Of a large one,
-/// it compares a sample.
+/// Compares every member with the data that it was given, key by key. Of a large database, it compares a sample.
 pub async fn compare(performer: &Performer<'_>, backup: &RestoreSource, former_members: &[MemberId]) -> Performed {
-    let restore = performer.world.backups.opened(&backup.id)?;
-    let mut examined = restore.examined.clone();
-    let bumped = match performer.bumped_to {
-        None => bump(performer).await?.map(|bump| bump.target),
-        known => known,
-    };
+    let examined = performer.world.backups.opened(&backup.id)?.examined;
     let clients = performer.world.clients();
     let members = u32::try_from(clients.len()).unwrap_or(u32::MAX);
     if let Some(reason) = find_former_member(performer, former_members).await? {
         return Ok(backup_mismatch(performer, reason));
     }
-    let is_large = restore.snapshot.is_some_and(BackupFile::is_large);
-    if !is_large && is_tested_in_run(performer.plan, performer.has_carried) {
-        examined.v3 = match &performer.test_restored {
-            Some(tested) if tested.keys.is_some() => Some(tested.clone()),
-            Some(tested) if all_have_hash(&clients, tested, bumped).await => {
-                return Ok(done(Detail::AsInBackup { members, revision: Some(tested.revision), v3: None, v2: None }));
-            }
-            _ if is_replaced(restore) => {
-                performer.notice(
-                    "the snapshot file has changed, so the members are only compared with each other".to_owned(),
-                );
-                examined.v3
-            }
-            // A compaction also changes the hash, so the keys decide.
-            _ => performer.world.backups.examine(&backup.id, ExamineBy::Keys).await?.v3,
-        };
-    }
-    let sample = if is_large { sample_of(performer, backup, restore).await? } else { Vec::new() };
+    let expected = expected_v3(performer, backup).await?;
     let comparison = async {
-        let v3 = match &examined.v3 {
-            Some(expected) if is_large => {
-                compare_sample(&clients, &sample, bumped.unwrap_or(expected.revision)).await?;
-                if let Some(bumped) = bumped {
-                    require_compacted_before(&clients, bumped).await?;
-                }
-                None
-            }
-            Some(expected) => Some(match bumped {
-                Some(bumped) => compare_bumped(&clients, expected, bumped).await?,
-                None => compare_v3(&clients, expected).await?,
-            }),
+        let v3 = match &expected {
+            Some(ExpectedV3::Keys(keys)) => compare_v3(&clients, keys).await?,
+            Some(ExpectedV3::Sample(sample, at)) => compare_sample(&clients, sample, *at).await.map(|()| None)?,
             None => None,
         };
+        if let (Some(expected), Some(_)) = (&expected, backup.bump_revision) {
+            require_compacted_before(&clients, expected.revision()).await?;
+        }
         let v2 = match (&backup.v2, &examined.v2) {
             (None, _) => None,
             (Some(_), _) if super::keys::is_v2_api_off(&clients).await => None,
@@ -301,12 +219,9 @@ pub async fn compare(performer: &Performer<'_>, backup: &RestoreSource, former_m
         Ok::<_, CompareError>((v3, v2))
     };
     match comparison.await {
-        Ok((v3, v2)) => Ok(done(Detail::AsInBackup {
-            members,
-            revision: bumped.or(examined.v3.as_ref().map(|v3| v3.revision)),
-            v3: v3.flatten(),
-            v2,
-        })),
+        Ok((v3, v2)) => {
+            Ok(done(Detail::AsInBackup { members, revision: expected.as_ref().map(ExpectedV3::revision), v3, v2 }))
+        }
         Err(CompareError::Differs(reason)) => Ok(backup_mismatch(performer, reason)),
         Err(CompareError::Etcd(EtcdError::Denied { .. })) => {
             Ok(skipped("authentication is enabled in the restored cluster, and these credentials cannot read all keys"))
@@ -316,6 +231,46 @@ pub async fn compare(performer: &Performer<'_>, backup: &RestoreSource, former_m
         }
         Err(CompareError::Etcd(error)) => Err(error.into()),
     }
+}
+
+enum ExpectedV3 {
+    /// Without a digest, the members are compared with each other.
+    Keys(ExaminedV3),
+    Sample(Vec<Record>, Revision),
+}
+
+impl ExpectedV3 {
+    fn revision(&self) -> Revision {
+        match self {
+            Self::Keys(keys) => keys.revision,
+            Self::Sample(_, revision) => *revision,
+        }
+    }
+}
+
+async fn expected_v3(performer: &Performer<'_>, backup: &RestoreSource) -> Result<Option<ExpectedV3>, ExecuteError> {
+    let restore = performer.world.backups.opened(&backup.id)?;
+    let Some(in_backup) = &restore.examined.v3 else { return Ok(None) };
+    if backup.v2.is_some() {
+        return Ok(Some(ExpectedV3::Keys(in_backup.clone())));
+    }
+    // An edit discards or changes the history, which `HashKV` covers.
+    let with_keys =
+        |revision, keys| ExpectedV3::Keys(ExaminedV3 { revision, keys, hash_kv: None, ..in_backup.clone() });
+    if let Some(EditedData { revision, .. }) = performer.edited {
+        return Ok(Some(match performer.world.older_data.expected_keys().await? {
+            ExpectedKeys::All(digest) => with_keys(revision, Some(digest)),
+            ExpectedKeys::Sample(sample) => ExpectedV3::Sample(sample, revision),
+        }));
+    }
+    // An earlier run has given the members their data, and what it has carried over is not known here.
+    let revision = Revision(in_backup.revision.0.saturating_add(backup.bump_revision.unwrap_or(0)));
+    let has_other_keys = performer.plan.replacement().is_some_and(|replacement| replacement.has_holdings);
+    Ok(Some(match restore.snapshot.is_some_and(BackupFile::is_large) {
+        true => ExpectedV3::Sample(Vec::new(), revision),
+        false if has_other_keys => with_keys(revision, None),
+        false => with_keys(revision, in_backup.keys.clone()),
+    }))
 }
 
 /// A member's own data has the backup's keys at the backup's revision too, so only its ID shows that it serves the restored data.
@@ -335,20 +290,6 @@ async fn find_former_member(
         }
     }
     Ok(None)
-}
-
-/// Returns no keys unless the controller still has the snapshot that the members were given.
-async fn sample_of(
-    performer: &Performer<'_>,
-    backup: &RestoreSource,
-    restore: OpenBackup<'_>,
-) -> Result<Vec<Record>, ExecuteError> {
-    if !restore.is_as_staged || is_replaced(restore) {
-        performer
-            .notice("the snapshot file has changed, so only the members' IDs and revisions are checked".to_owned());
-        return Ok(Vec::new());
-    }
-    performer.world.backups.newest_keys(&backup.id, SAMPLED_KEYS).await
 }
 
 /// Each host has verified the checksum of a large snapshot, and hashing all of it would block the clients that have just
@@ -378,26 +319,6 @@ async fn require_revision(clients: &BTreeMap<MemberName, &dyn EtcdAdmin>, at: Re
     Ok(())
 }
 
-fn is_replaced(restore: OpenBackup<'_>) -> bool {
-    let found = restore.snapshot.and_then(|file| read_trailer(&file.path));
-    found.map(|found| found.sha256) != restore.trailer
-}
-
-async fn all_have_hash(
-    clients: &BTreeMap<MemberName, &dyn EtcdAdmin>,
-    tested: &ExaminedV3,
-    bumped: Option<Revision>,
-) -> bool {
-    let Some(expected) = tested.hash_kv else { return false };
-    if bumped.is_some_and(|bumped| expected.compact_revision != bumped) {
-        return false;
-    }
-    let responses = join_all(clients.values().map(|client| client.hash_kv(tested.revision))).await;
-    responses.into_iter().all(|response| {
-        response.is_ok_and(|found| found.hash == expected.hash && found.compact_revision == expected.compact_revision)
-    })
-}
-
 fn backup_mismatch(performer: &Performer<'_>, reason: String) -> EffectResult {
     let undo = performer.plan.replacement().map_or_else(|| fix!(""), offer_of_undo);
     let todo = vec![
@@ -424,17 +345,6 @@ impl From<EtcdError> for CompareError {
     fn from(error: EtcdError) -> Self {
         Self::Etcd(error)
     }
-}
-
-/// A bump leaves the keys as they are and discards their history, so `HashKV` differs from the backup's.
-async fn compare_bumped(
-    clients: &BTreeMap<MemberName, &dyn EtcdAdmin>,
-    expected: &ExaminedV3,
-    bumped: Revision,
-) -> Result<Option<KeysCompared>, CompareError> {
-    let keys = compare_v3(clients, &ExaminedV3 { revision: bumped, hash_kv: None, ..expected.clone() }).await?;
-    require_compacted_before(clients, bumped).await?;
-    Ok(keys)
 }
 
 async fn require_compacted_before(

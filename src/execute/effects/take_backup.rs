@@ -45,7 +45,7 @@ impl<'a> EarlyBackup<'a> {
         Some(Self { backup, age })
     }
 
-    /// A restore discards the writes that are made meanwhile in any case, and should not wait for a second backup.
+    /// The final backup of a restore gets the writes that are made meanwhile.
     fn if_fresh(self, plan: &Plan) -> Option<VerifiedBackup> {
         (plan.kind.restores() || self.age.age() <= MAX_EARLY_AGE).then_some(self.backup)
     }
@@ -101,7 +101,7 @@ pub async fn take(performer: &mut Performer<'_>, step: &Step, action: &BackupAct
     // After a failure, such as that of the link, the step may be repeated, and then makes the copies again.
     let taken = taken?;
     performer.copied_ahead.extend(copied);
-    performer.backup_hashes = taken.hashes;
+    performer.backup_hashes.clone_from(&taken.hashes);
     for gap in &taken.gaps {
         performer.notice(gap.observed.clone());
     }
@@ -110,7 +110,9 @@ pub async fn take(performer: &mut Performer<'_>, step: &Step, action: &BackupAct
     }
     let (new_keys, removed) =
         tokio::try_join!(check_new_v2_keys(performer, action), check_removed_members(performer, action, &taken.dir))?;
-    Ok(new_keys.or(removed).unwrap_or(done(taken.detail)))
+    let result = new_keys.or(removed).unwrap_or(done(taken.detail.clone()));
+    performer.first_backup = performer.plan.has_final_backup().then_some(taken);
+    Ok(result)
 }
 
 /// A Snapshot request can crash a member whose database file is no longer at its path. etcd opens the file again in a

@@ -105,10 +105,11 @@ impl Engine<'_> {
 
     /// A cluster may need a restore because it is too damaged to be backed up.
     pub(super) fn hint_to_skip_backup(&self, id: StepId) -> Option<Fix> {
-        let is_backup = matches!(self.plan.step(id)?.action, Action::Cluster(ClusterOp::Backup(_)));
+        let is_backup =
+            matches!(self.plan.step(id)?.action, Action::Cluster(ClusterOp::Backup(_) | ClusterOp::FinalBackup(_)));
         let command = self.command().with_args(["-skip-backup".to_owned()]);
-        (is_backup && self.plan.kind.restores())
-            .then(|| fix!("or restore without this backup, which only moves today's data aside: ", command))
+        (is_backup && self.plan.replacement().is_some())
+            .then(|| fix!("or go on without this backup, which only moves today's data aside: ", command))
     }
 
     /// Returns the final hint of most failures.

@@ -53,7 +53,9 @@ impl Engine<'_> {
                 return Phase::RollingBack { step: id, failure };
             }
             Some(action) if stopped(action) => failure.fixes.extend(self.manual_recovery_hints(id)),
-            _ if self.cluster_is_down() => failure.fixes = [self.hints_while_down(), failure.fixes].concat(),
+            _ if self.cluster_is_down() && self.hint_to_skip_backup(id).is_none() => {
+                failure.fixes = [self.hints_while_down(), failure.fixes].concat()
+            }
             // No member was stopped.
             _ => {
                 if failure.fixes.is_empty() {

@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 
 pub(super) use self::failures::can_roll_back;
 use self::failures::{GateFailureDetails, undo_gates};
+use crate::journal::FailureCause;
 use crate::journal::{EffectResult, Ending, Entry, GateStage};
 use crate::plan::model::{
     Action, ClusterOp, Gate, MemberAction, MembershipChange, Operation, Plan, Step, StepId, TurnOp,
@@ -365,6 +366,16 @@ impl<'p> Engine<'p> {
             && *step == id
             && self.plan.step(id).is_some_and(|step| stop_is_safe(step, *next))
         {
+            let todo = [result.fixes(), vec![self.rerun_hint()]].concat();
+            self.phase = self.ended(id, Problem::observed(reason.clone()).fixes(todo), None);
+            return;
+        }
+        if let (Phase::Effects { step, .. }, EffectResult::Failed { reason, .. }) = (&self.phase, result)
+            && *step == id
+            && self.plan.carry_over().is_some()
+            && result.failure_cause() == Some(FailureCause::Undone)
+        {
+            // The members run on their own data again.
             let todo = [result.fixes(), vec![self.rerun_hint()]].concat();
             self.phase = self.ended(id, Problem::observed(reason.clone()).fixes(todo), None);
             return;

@@ -10,16 +10,17 @@ use futures_util::future::LocalBoxFuture;
 use parking_lot::Mutex;
 
 use crate::backup::MemberHashes;
-use crate::backup::{Assembled, BackupFile, ExamineBy, Examined, Progress};
+use crate::backup::{Assembled, BackupFile, Examined, Progress};
 use crate::clock::Clock;
 use crate::erased::CollectMap as _;
-use crate::etcd::{Client, Comparison, ConditionalPut, EtcdAdmin, KeyDigest, PageMismatch, SnapshotRevisions};
+use crate::etcd::{Client, Comparison, ConditionalPut, EtcdAdmin, KeyDigest, PageMismatch};
 use crate::etcd::{KeysHash, Metrics, Record, ReplicaProgress};
 use crate::execute::interfaces::availability::{Answers, Away, Quiet, Stalled};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::facts::inventory::{EtcdFacts, MemberFacts, Observed};
 use crate::facts::kubeadm::KubeadmChange;
+use crate::facts::setup::ClusterSetup;
 use crate::journal::{Detail, Entry, Line};
 use crate::knowledge::Knowledge;
 use crate::observe::QuickOptions;
@@ -27,6 +28,7 @@ use crate::plan::model::{
     BackupAction, CertificateAction, Certification, CreateAction, HookCall, InstallAction, Neighbor, Plan, Reboot,
     ReleasePin, RestoreAction, Step, StepId,
 };
+use crate::plan::model::{CarryOver, FinalBackup};
 use crate::runtime::data_move::DataMover;
 use crate::runtime::{MemberHost, MemberRuntime, Room, Site, StopOutcome};
 use crate::spec::model::Cluster;
@@ -46,6 +48,7 @@ pub(crate) struct Environment<'a> {
     pub clock: &'a dyn Clock,
     pub observer: &'a dyn Observer,
     pub backups: &'a dyn Backups,
+    pub older_data: &'a dyn OlderData,
     /// `None` unless the run has a CA.
     pub certificates: Option<&'a dyn Certificates>,
     /// `None` in the simulation, which has no hooks and no reboots.
@@ -218,17 +221,6 @@ pub(crate) trait HostWork: Send + Sync {
     ) -> Result<Vec<Option<KeysHash>>, ExecuteError>;
     /// Returns the ID under which the member serves, by whichever API it has.
     async fn served_id(&self, member: &MemberName) -> Result<MemberId, ExecuteError>;
-    /// Gives the opened backup today's holdings, as the plan says, and stores the result under the ID of `run`. Returns false
-    /// if that changes nothing.
-    async fn carry_over(&self, turn: &Turn<'_>, run: &str) -> Result<bool, ExecuteError>;
-    /// Reads today's holdings, for a database that is edited only after the members have stopped.
-    async fn read_holdings(&self, turn: &Turn<'_>) -> Result<(), ExecuteError>;
-    /// Ends what follows the holdings on this member, which is about to stop.
-    async fn stop_following(&self, member: &MemberName);
-    /// Repeats the changes of leased keys since the holdings were read, as soon as the new cluster serves.
-    async fn replay_late_changes(&self, turn: &Turn<'_>);
-    /// Also carries today's holdings over, if the plan says so. Returns the new revision.
-    async fn bump_revision(&self, turn: &Turn<'_>, order: &RevisionBump<'_>) -> Result<Revision, ExecuteError>;
     /// Returns those of `among` that the database of the member lists as learners.
     async fn stored_learners(&self, turn: &Turn<'_>, among: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError>;
     /// Deletes what was installed for a member of a copy.
@@ -243,15 +235,56 @@ pub(crate) trait HostWork: Send + Sync {
     ) -> Result<Option<String>, ExecuteError>;
 }
 
-/// Gives members the newest of the databases in `sources`, with a higher revision.
-pub(crate) struct RevisionBump<'a> {
-    pub amount: u64,
-    /// Each member with a directory on its host.
-    pub sources: Vec<(&'a MemberName, &'a str)>,
-    /// Each member with its data directory.
-    pub targets: Vec<(&'a MemberName, &'a str)>,
-    /// Set if their staged copies get the database, and not their data.
-    pub staged_id: Option<&'a str>,
+/// Edits the data that a cluster goes back to, so that it has what clients hold when the members stop.
+///
+/// The slow part is a draft, which is made while the members run. Once they have stopped, only what has changed since is read and
+/// sent.
+#[async_trait(?Send)]
+pub(crate) trait OlderData: Send + Sync {
+    /// Makes a draft of the opened backup on the controller, for a new cluster whose token has `id`.
+    async fn draft_backup(&self, turn: &Turn<'_>, id: &str, action: &RestoreAction)
+    -> Result<EditedData, ExecuteError>;
+
+    /// Makes a draft of the newest rollback point, and gives its database to the copies that are staged under `id`.
+    async fn draft_points(&self, turn: &Turn<'_>, id: &str) -> Result<EditedData, ExecuteError>;
+
+    /// Starts etcd on a copy of the draft, on the controller.
+    async fn test_draft(&self) -> Result<(), ExecuteError>;
+
+    /// Makes the data that is staged under `id` the same as the draft.
+    async fn install_draft(&self, turn: &Turn<'_>, id: &str) -> Result<(), ExecuteError>;
+
+    /// Reads what the stopped members have left, and completes the older data on all hosts.
+    async fn carry_over(&self, turn: &Turn<'_>, id: &str, order: &CarryOver) -> Result<EditedData, ExecuteError>;
+
+    /// Returns what members that have started on the edited data must have.
+    async fn expected_keys(&self) -> Result<ExpectedKeys, ExecuteError>;
+
+    /// Makes the stopped member of the turn a cluster of one, with the newest data and users that any source has.
+    async fn edit_survivor(&self, turn: &Turn<'_>, bump: Option<u64>) -> Result<EditedData, SurvivorEditError>;
+}
+
+/// The result of an edit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct EditedData {
+    /// The revision that members start at.
+    pub revision: Revision,
+    pub is_bumped: bool,
+    /// Its leases or users differ from those that it had.
+    pub has_other_holdings: bool,
+}
+
+pub(crate) enum ExpectedKeys {
+    All(KeyDigest),
+    /// The keys of a large database that were written last.
+    Sample(Vec<Record>),
+}
+
+pub(crate) enum SurvivorEditError {
+    /// The survivor can go on as it is, and clients then have to be restarted.
+    Skipped(ExecuteError),
+    /// Going on would lose data that another source has, or the survivor's files may be changed in part.
+    Failed(ExecuteError),
 }
 
 /// A moment at which a member still runs, so that its turn can be postponed.
@@ -276,6 +309,7 @@ pub(crate) struct VerifiedBackup {
     pub pending: crate::backup::PendingBackup,
     /// What it lacks of the members' files.
     pub gaps: Vec<crate::units::Problem>,
+    pub setup: ClusterSetup,
 }
 
 /// A backup that was taken, verified and stored.
@@ -292,6 +326,19 @@ pub(crate) struct StoredBackup {
     pub prune_problem: Option<crate::units::Problem>,
     /// What it lacks of the members' files.
     pub gaps: Vec<crate::units::Problem>,
+    /// How the members ran.
+    pub setup: ClusterSetup,
+}
+
+/// The backup that has what stopped members have left.
+pub(crate) struct WholeBackup {
+    pub id: String,
+    /// For the journal. `None` if nothing was written after the run's first backup, which is then the one.
+    pub detail: Option<Detail>,
+    /// The spec has `signed_by`, and this controller has no key.
+    pub lacks_signature: bool,
+    /// The member whose log has writes that the backup lacks, as after a crash.
+    pub later_writes_on: Option<MemberName>,
 }
 
 /// The backup that a run restores.
@@ -301,8 +348,6 @@ pub(crate) struct OpenBackup<'a> {
     /// The digest at the end of the snapshot.
     pub trailer: Option<Sha256>,
     pub examined: &'a Examined,
-    /// False if another controller has given the members an edited copy.
-    pub is_as_staged: bool,
 }
 
 /// The backups on the controller.
@@ -321,19 +366,22 @@ pub(crate) trait Backups: Send + Sync {
         early: Option<VerifiedBackup>,
         progress: &(dyn Fn(Progress) + Send + Sync),
     ) -> Result<StoredBackup, ExecuteError>;
+    /// Stores the data that stopped members have left. `first` is the backup that this run took while they ran. Returns `None` if no
+    /// member has left any.
+    async fn take_final(
+        &self,
+        turn: &Turn<'_>,
+        order: &FinalBackup,
+        first: Option<&StoredBackup>,
+    ) -> Result<Option<WholeBackup>, ExecuteError>;
+
     /// Those of `members` that the backup in `dir` records as removed.
     async fn removed_members(&self, dir: &Path, members: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError>;
     /// Fails unless `id` is the backup that was opened for this run.
     fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError>;
-    /// Returns `None` if the opened backup has no snapshot.
-    async fn revisions(&self, id: &str) -> Result<Option<SnapshotRevisions>, ExecuteError>;
-    /// Returns the keys that were written last in the opened backup.
-    async fn newest_keys(&self, id: &str, limit: usize) -> Result<Vec<Record>, ExecuteError>;
 
     /// Fails if the opened backup was not verified yet, and is damaged.
     async fn verify_opened(&self, id: &str) -> Result<(), ExecuteError>;
-    /// Runs a test restore of the opened backup.
-    async fn examine(&self, id: &str, by: ExamineBy) -> Result<Examined, ExecuteError>;
     /// Builds a data directory for each member from a v2 backup, and stores them under the ID of `run`.
     async fn assemble(&self, run: &str, action: &RestoreAction) -> Result<Vec<Assembled>, ExecuteError>;
     /// What [`Self::assemble`] has stored for `run`.

@@ -74,6 +74,10 @@ pub enum ExecuteError {
     PeerUnreachable { member: MemberName, from: MemberName, url: String, problem: String },
     #[error("cannot read today's leases and users, which the older data should get: {why}")]
     HoldingsUnread { why: String },
+    #[error("cannot read {what} of {member} in {path}")]
+    DataUnread { member: MemberName, what: &'static str, path: String },
+    #[error("the older data has not been staged by this run")]
+    NoDraft,
     #[error("this kind of plan is not allowed to stop all members at once")]
     MayNotStopAll,
     #[error("cannot write the marker file next to the data directories: {reason}")]

@@ -8,25 +8,23 @@ use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 
 use crate::backup::{
-    Assembled, Assembly, BackupError, ExamineBy, Examined, LiveMember, Occasion, Progress, Purpose, Repository,
-    Request, Source, Tools, TrialListens, V2Part, V3Compare, V3Part, assemble, examine, packed_set, removed_members,
-    verify_file,
+    Assembled, Assembly, BackupError, LiveMember, Occasion, Progress, Repository, Request, Source, Tools, V2Part,
+    V3Compare, V3Part, assemble, packed_set, removed_members, verify_file,
 };
-use crate::etcd::Record;
-use crate::etcd::{SnapshotDb, SnapshotRevisions};
 use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, VerifiedBackup};
+use crate::execute::interfaces::environment::{Turn, WholeBackup};
 use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::live::backup_tools::{detail_of, listens_on, local_release, local_tools, purpose_of};
 use crate::execute::live::world::{RestoreWorld, World};
-use crate::journal::Detail;
-use crate::knowledge::Feature;
 use crate::observe::declared_login;
 use crate::plan::base::layout;
-use crate::plan::model::{BackupAction, FileSource, InstallAction, Kind, Plan, RestoreAction};
+use crate::plan::model::FinalBackup;
+use crate::plan::model::{BackupAction, FileSource, InstallAction, Plan, RestoreAction};
 use crate::runtime::installation::MemberInstallation;
 use crate::spec::model::Verify;
 use crate::state::MaintenanceRecord;
 use crate::state::second_backup_id;
-use crate::units::{ClusterId, Hinted, MemberId, MemberName, Problem, Timestamp, Version};
+use crate::units::{ClusterId, Hinted, MemberId, MemberName, Problem, Timestamp};
 
 /// For finding a follower to compare a backup with. After that, the backup's source is used.
 const FOLLOWER_DEADLINE: Duration = Duration::from_secs(2);
@@ -66,7 +64,7 @@ impl Backups for World {
         early: Option<VerifiedBackup>,
         progress: &(dyn Fn(Progress) + Send + Sync),
     ) -> Result<StoredBackup, ExecuteError> {
-        let VerifiedBackup { pending, mut gaps } = match early {
+        let VerifiedBackup { pending, mut gaps, setup } = match early {
             Some(early) => early,
             None => take_and_verify(self, plan, run, action, Timing::InItsStep, progress).await?,
         };
@@ -88,16 +86,9 @@ impl Backups for World {
                 .await
                 .and_then(|surplus| repository.prune(surplus)),
         };
-        let manifest = taken.manifest;
-        let detail = Detail::Backup {
-            size: manifest.size(),
-            revision: manifest.v3.as_ref().map(|v3| v3.revision),
-            checks: manifest.checks.iter().map(ToString::to_string).collect(),
-            dir: taken.path.display().to_string(),
-            id: manifest.id,
-        };
-
+        let detail = detail_of(&taken);
         Ok(StoredBackup {
+            setup,
             dir: plain.as_ref().map_or(taken.path, |plain| plain.dir.clone()),
             _plain: plain,
             detail,
@@ -107,37 +98,28 @@ impl Backups for World {
         })
     }
 
+    async fn take_final(
+        &self,
+        turn: &Turn<'_>,
+        order: &FinalBackup,
+        first: Option<&StoredBackup>,
+    ) -> Result<Option<WholeBackup>, ExecuteError> {
+        Box::pin(super::final_backup::take(self, turn, order, first)).await
+    }
+
     async fn removed_members(&self, dir: &Path, members: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError> {
         Ok(removed_members(dir, members).await?)
     }
 
     fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError> {
         let restore = restore_of(self, id)?;
-        let (opened, examined) = restore.current();
+        let RestoreWorld { opened, examined, .. } = restore;
         let trailer = opened.kept.manifest.v3.as_ref().map(|v3| v3.sha256);
-        Ok(OpenBackup { snapshot: opened.snapshot.as_ref(), trailer, examined, is_as_staged: restore.is_as_staged })
-    }
-
-    async fn revisions(&self, id: &str) -> Result<Option<SnapshotRevisions>, ExecuteError> {
-        let Some(snapshot) = self.opened(id)?.snapshot else { return Ok(None) };
-        let revisions = SnapshotDb::read(&snapshot.path, SnapshotDb::revisions).await;
-        Ok(Some(revisions.map_err(|error| BackupError::not_a_snapshot(&snapshot.path, &error))?))
-    }
-
-    async fn newest_keys(&self, id: &str, limit: usize) -> Result<Vec<Record>, ExecuteError> {
-        let Some(snapshot) = self.opened(id)?.snapshot else { return Ok(Vec::new()) };
-        let keys = SnapshotDb::read(&snapshot.path, move |db| db.newest_keys(limit)).await;
-        Ok(keys.map_err(|error| BackupError::not_a_snapshot(&snapshot.path, &error))?)
+        Ok(OpenBackup { snapshot: opened.snapshot.as_ref(), trailer, examined })
     }
 
     async fn verify_opened(&self, id: &str) -> Result<(), ExecuteError> {
         Ok(verify_file(&mut restore_of(self, id)?.opened.clone(), &|_| ()).await?)
-    }
-
-    async fn examine(&self, id: &str, by: ExamineBy) -> Result<Examined, ExecuteError> {
-        let mut tools = local_tools(self, &self.cluster.version)?;
-        tools.login = tools.login.or_else(|| self.members.values().find_map(|member| member.client.login().cloned()));
-        Ok(examine(by, restore_of(self, id)?.current().0, &tools, &self.scratch_dir).await?)
     }
 
     async fn assemble(&self, run: &str, action: &RestoreAction) -> Result<Vec<Assembled>, ExecuteError> {
@@ -212,8 +194,8 @@ async fn take_from_source(
 ) -> Result<VerifiedBackup, ExecuteError> {
     let member = world.member(&action.member)?;
     let release = match action.verify {
-        Verify::Hash if !world.cluster.runtime.has_hosts() => Path::new(""),
-        _ => local_release(world, &action.tools, &member.arch)?,
+        Verify::Hash => Path::new(""),
+        Verify::Restore => local_release(world, &action.tools, &member.arch)?,
     };
     let host_etcdctl = layout::staged(&world.cluster.runtime, &action.tools, "etcdctl");
     let id = if action.follows_change { second_backup_id(run) } else { run.to_owned() };
@@ -259,28 +241,14 @@ async fn take_from_source(
     let occasion = Occasion {
         witnesses,
         reserve,
-        purpose: match plan.kind {
-            Kind::Backup => Purpose::Requested { interval: action.interval },
-            Kind::Restore | Kind::RestoreKeys => Purpose::Restore,
-            _ => Purpose::Change,
-        },
+        purpose: purpose_of(plan, action.interval),
         is_tentative: timing == Timing::Early,
-        setup: recorded.setup,
+        setup: recorded.setup.clone(),
         scope: &world.backup_scope,
         scratch: &world.scratch_dir,
     };
     let pending = Repository::of(&world.cluster.backup).take(request, occasion).await?;
-    Ok(VerifiedBackup { pending, gaps: recorded.gaps })
-}
-
-fn local_tools<'w>(world: &'w World, version: &'w Version) -> Result<Tools<'w>, ExecuteError> {
-    Ok(Tools {
-        version,
-        host_etcdctl: None,
-        local_release_dir: local_release(world, version, &crate::artifact::Platform::of_controller().arch)?,
-        listens_on: listens_on(world, version),
-        login: declared_login(&world.cluster),
-    })
+    Ok(VerifiedBackup { pending, gaps: recorded.gaps, setup: recorded.setup })
 }
 
 fn restore_of<'w>(world: &'w World, wanted: &str) -> Result<&'w RestoreWorld, ExecuteError> {
@@ -327,25 +295,4 @@ async fn witnesses<'w>(
 
 fn cluster_id(plan: &Plan) -> Result<ClusterId, ExecuteError> {
     plan.cluster_id().ok_or(ExecuteError::NoCluster)
-}
-
-/// The release for the controller's architecture, on which the test restore runs. A backup without a test restore runs nothing
-/// here, and may only have the member's.
-fn local_release<'w>(world: &'w World, version: &Version, arch: &str) -> Result<&'w std::path::Path, ExecuteError> {
-    let own = crate::artifact::Platform::of_controller().arch;
-    [own, arch.to_owned()]
-        .into_iter()
-        .map(|arch| (version.clone(), arch))
-        .find_map(|key| world.archive_dirs.get(&key).or_else(|| world.release_dirs.get(&key)))
-        .map(std::path::PathBuf::as_path)
-        .ok_or_else(|| ExecuteError::NoRelease { version: version.clone(), arch: arch.to_owned() })
-}
-
-/// Returns where a test restore listens with this version.
-fn listens_on(world: &World, version: &Version) -> TrialListens {
-    if world.knowledge.features(version).has(Feature::UnixClientSockets) {
-        TrialListens::UnixSocket
-    } else {
-        TrialListens::Loopback
-    }
 }

@@ -1,15 +1,18 @@
 //! Connects the driver to real hosts, etcd members, files and time.
 
+mod backup_tools;
 mod backups;
-mod bump;
+
 mod certificates;
-mod holdings;
+mod final_backup;
 pub(super) mod hooks;
 pub(super) mod issuing;
 mod kubeadm;
 mod links;
 pub mod locks;
+mod member_files;
 mod objections;
+pub(crate) mod older_data;
 pub(crate) mod prepare_stop;
 pub mod probe;
 mod reboot;
@@ -30,8 +33,7 @@ use crate::execute::driver::{RunRecords, StopSignal, drive};
 use crate::execute::effects::member::copy_timeout;
 use crate::execute::interfaces::environment::Links;
 use crate::execute::interfaces::environment::{
-    Environment, Events, HostWork, JournalWriter, LinkState, MemberHandle, MovingMember, Observer, RevisionBump, Turn,
-    TurnMoment,
+    Environment, Events, HostWork, JournalWriter, LinkState, MemberHandle, MovingMember, Observer, Turn, TurnMoment,
 };
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
@@ -102,6 +104,7 @@ fn environment(world: &World) -> Environment<'_> {
         clock: &SystemClock,
         observer: world,
         backups: world,
+        older_data: world,
         key_writes: world.key_writes.as_deref(),
         certificates: if world.authority.is_some() { Some(world) } else { None },
         host_work: Some(world),
@@ -242,26 +245,6 @@ impl HostWork for World {
             true => client.status().await?.member_id,
             false => client.v2_status().await?.member_id,
         })
-    }
-
-    async fn carry_over(&self, turn: &Turn<'_>, run: &str) -> Result<bool, ExecuteError> {
-        holdings::carry_into_backup(self, turn, run).await
-    }
-
-    async fn read_holdings(&self, turn: &Turn<'_>) -> Result<(), ExecuteError> {
-        holdings::read_today(self, turn, true).await.map(drop)
-    }
-
-    async fn stop_following(&self, member: &MemberName) {
-        holdings::stop_following(self, member).await;
-    }
-
-    async fn replay_late_changes(&self, turn: &Turn<'_>) {
-        holdings::replay_late_changes(self, turn).await;
-    }
-
-    async fn bump_revision(&self, turn: &Turn<'_>, order: &RevisionBump<'_>) -> Result<Revision, ExecuteError> {
-        bump::bump(self, turn, order).await
     }
 
     async fn stored_learners(&self, turn: &Turn<'_>, among: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError> {

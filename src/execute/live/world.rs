@@ -50,16 +50,10 @@ pub struct World {
     /// The members whose unit was already stopped, disabled or masked when the plan was made.
     pub(crate) units_out_of_service: Vec<MemberName>,
     pub(crate) signed_ahead: crate::execute::live::issuing::SignedAhead,
-    pub(crate) today: tokio::sync::OnceCell<Today>,
-}
-
-/// What clients held in the cluster whose data a run replaces.
-pub(crate) struct Today {
-    /// The member that it was read from.
-    pub member: MemberName,
-    pub holdings: crate::etcd::Holdings,
-    /// Has the changes of leased keys since.
-    pub watch: Option<crate::etcd::LeaseWatch>,
+    /// The older data that the run edits.
+    pub(crate) draft: tokio::sync::Mutex<Option<super::older_data::Draft>>,
+    /// A backup or a moment of the change log that is further than the survivor of a recovery.
+    pub(crate) newer_data: Option<Opened>,
 }
 
 /// A backup that was opened for a restore.
@@ -68,20 +62,10 @@ pub struct RestoreWorld {
     pub opened: Opened,
     /// The verified contents of the backup.
     pub examined: Examined,
-    /// False if another controller has given the members an edited copy.
-    pub is_as_staged: bool,
+
     /// Where data directories that were assembled from v2 backups are kept until they are installed. Each run has a
     /// subdirectory.
     pub packed_dir: PathBuf,
-    /// The backup with today's holdings, once this run has made that.
-    pub(crate) carried: std::sync::OnceLock<(Opened, Examined)>,
-}
-
-impl RestoreWorld {
-    /// Returns what the members get.
-    pub(super) fn current(&self) -> (&Opened, &Examined) {
-        self.carried.get().map_or((&self.opened, &self.examined), |(opened, examined)| (opened, examined))
-    }
 }
 
 /// One member's connections.

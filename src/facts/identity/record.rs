@@ -110,6 +110,8 @@ pub(crate) struct KnownBackup {
     pub served_until: Timestamp,
     pub cluster_id: ClusterId,
     pub revision: Option<Revision>,
+    /// It has at least the entries up to this one.
+    pub raft_index: RaftIndex,
     /// `None` if an earlier release took it.
     pub record: Option<IdentityRecord>,
     /// A person or a schedule has asked for it, and not a change.

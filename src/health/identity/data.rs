@@ -7,6 +7,7 @@ use crate::facts::identity::{
     DataDoubt, DataVerdict, IdentityRecord, KeySample, KnownMember, Likeness, Loss, Position,
 };
 use crate::facts::inventory::{EtcdFacts, ListedMember};
+use crate::facts::raft::RaftPosition;
 use crate::facts::survey::SurveyedMember;
 use crate::facts::urls::is_same_place;
 use crate::health::member_list::newest;
@@ -189,10 +190,12 @@ fn live_position(case: &Case<'_>) -> Option<Position> {
     let read = reading(case).and_then(|reading| reading.revision);
     let reported = voters().filter_map(|etcd| etcd.revision).max();
     let raft_index = voters().filter_map(|etcd| etcd.raft_index).max();
-    // Each revision takes a raft entry. A restore begins a new log, with a snapshot of one entry for each member.
+    // Each revision takes a raft entry. A restore begins a new log: etcd's with a snapshot of one entry for each member.
     let is_log_too_short = reported.zip(raft_index).is_some_and(|(revision, index)| revision.0 > index.0);
     let mut snapshots = case.members.iter().filter_map(|member| member.surveyed.facts()?.data_dir.newest_snap.as_ref());
-    let has_first_snapshot = snapshots.any(|snapshot| snapshot.index.0 <= case.survey.voters() as u64);
+    let has_first_snapshot = snapshots.any(|snapshot| {
+        snapshot.index.0 <= case.survey.voters() as u64 || RaftPosition::is_start_of_new_log(snapshot.index)
+    });
     Some(Position {
         at: case.evidence.now,
         cluster_id,

@@ -125,6 +125,7 @@ fn restored(situation: Situation, id: ClusterId) -> Situation {
 fn backup(id: &str, seconds: u64, record: Option<IdentityRecord>) -> KnownBackup {
     KnownBackup {
         is_scheduled: true,
+        raft_index: Default::default(),
         interval: None,
         id: id.to_owned(),
         taken_at: at(seconds),

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::format::{EndScan, ScanProgress};
-use super::{
-    BLOCK_SIZE, GROWTH, MAX_BLOCKS_PER_READ, MAX_RECORD_SIZE, files_from, list, output_of, parse_name, read_blocks,
-};
+use super::format::new_log::{KeptEntries, LogTail, TailScan};
+use super::format::{EndScan, FileScan, ScanProgress, owner_of};
+use super::{BLOCK_SIZE, GROWTH, MAX_BLOCKS_PER_READ, MAX_RECORD_SIZE, files_from, output_of, parse_name, read_blocks};
 use crate::erased::{CollectMap as _, join_all};
 use crate::facts::inventory::{DataDirFacts, Inventory, Unobserved};
 use crate::facts::log_end::{AsideData, LastWrite, LogEnd};
 use crate::host::Host;
-use crate::units::{MemberName, RaftIndex};
+use crate::units::{ClusterId, MemberId, MemberName, RaftIndex};
 
 /// etcd starts a new file after 64 MB, and the last batch of entries may exceed that.
 const MAX_BLOCKS: u64 = 16 * 1024;
@@ -30,24 +29,52 @@ pub(crate) async fn log_ends(
 
 /// The newest file is enough, because each one begins with the member's identity and its raft state.
 async fn log_end(host: &Host, data: &DataDirFacts) -> Option<LogEnd> {
-    let (dir, listing) = list(host, &data.path, data.wal_dir.as_deref()).await?;
-    let newest = files_from(&listing, RaftIndex(u64::MAX)).pop()?;
-    scan_file(host, &format!("{dir}/{newest}")).await?.result()
+    read_end(host, &data.wal_dir.clone().unwrap_or_else(|| format!("{}/member/wal", data.path))).await
 }
 
 async fn scan_file(host: &Host, path: &str) -> Option<EndScan> {
     let mut scan = EndScan::default();
+    feed_file(host, path, &mut scan).await.map(|()| scan)
+}
+
+async fn feed_file(host: &Host, path: &str, scan: &mut (impl FileScan + Send)) -> Option<()> {
+    scan.pending().clear();
     let mut skip = 0;
     let mut count = 1;
-    while skip < MAX_BLOCKS && scan.pending() <= MAX_RECORD_SIZE {
+    while skip < MAX_BLOCKS && scan.pending().len() <= MAX_RECORD_SIZE {
         let chunk = read_blocks(host, path, skip, count).await?;
         if scan.feed(&chunk) == ScanProgress::FileDone || (chunk.len() as u64) < count * BLOCK_SIZE {
-            return Some(scan);
+            return Some(());
         }
         skip += count;
         count = (count * GROWTH).min(MAX_BLOCKS_PER_READ);
     }
     None
+}
+
+/// Reads the entries that a new log has to keep from the WAL in `dir`. Returns `None` if that is unreadable or has a gap.
+pub(crate) async fn read_tail(host: &Host, dir: &str, kept: KeptEntries) -> Option<LogTail> {
+    let Some(start) = kept.start() else { return Some(LogTail::default()) };
+    let listing = list_all(host, dir).await?;
+    let mut scan = TailScan::new(kept);
+    for name in files_from(&listing, start) {
+        feed_file(host, &format!("{dir}/{name}"), &mut scan).await?;
+    }
+    scan.result()
+}
+
+/// Returns the member and the cluster of the WAL in `dir`, if there is one.
+pub(crate) async fn read_owner(host: &Host, dir: &str) -> Option<(MemberId, ClusterId)> {
+    let listing = list_all(host, dir).await?;
+    let newest = files_from(&listing, RaftIndex(u64::MAX)).pop()?;
+    owner_of(&read_blocks(host, &format!("{dir}/{newest}"), 0, 1).await?)
+}
+
+/// Returns how far the WAL in `dir` has got.
+pub(crate) async fn read_end(host: &Host, dir: &str) -> Option<LogEnd> {
+    let listing = list_all(host, dir).await?;
+    let newest = files_from(&listing, RaftIndex(u64::MAX)).pop()?;
+    scan_file(host, &format!("{dir}/{newest}")).await?.result()
 }
 
 /// Finds the last write in data that a run has moved aside.

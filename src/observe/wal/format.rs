@@ -1,6 +1,8 @@
 //! The format of etcd's write-ahead log, which all versions share: a sequence of length-prefixed protobuf records.
 //! See `wal/decoder.go` for the frames and `wal/wal.go` (`Create`, `cut`) for the record types.
 
+pub(crate) mod new_log;
+
 use crc_fast::CrcAlgorithm;
 use prost::Message as _;
 
@@ -58,11 +60,18 @@ struct Metadata {
 struct Snapshot {
     #[prost(uint64, tag = "1")]
     index: u64,
+    #[prost(uint64, tag = "2")]
+    term: u64,
+    /// A `raftpb.ConfState`, from 3.5 on.
+    #[prost(bytes = "vec", tag = "3")]
+    configuration: Vec<u8>,
 }
 
 /// `raftpb.HardState`.
 #[derive(Clone, PartialEq, prost::Message)]
 struct HardState {
+    #[prost(uint64, tag = "1")]
+    term: u64,
     #[prost(uint64, tag = "3")]
     commit: u64,
 }
@@ -72,6 +81,8 @@ struct HardState {
 struct Entry {
     #[prost(int32, tag = "1")]
     kind: i32,
+    #[prost(uint64, tag = "2")]
+    term: u64,
     #[prost(uint64, tag = "3")]
     index: u64,
     #[prost(bytes = "vec", tag = "4")]
@@ -227,6 +238,25 @@ impl OwnerChange {
     }
 }
 
+/// Reads the files of a WAL, each in chunks.
+pub(crate) trait FileScan {
+    /// Consumes the next bytes of the current file.
+    fn feed(&mut self, bytes: &[u8]) -> ScanProgress;
+
+    /// Returns the start of a frame whose end has not been read yet.
+    fn pending(&mut self) -> &mut Vec<u8>;
+}
+
+impl FileScan for EndScan {
+    fn feed(&mut self, bytes: &[u8]) -> ScanProgress {
+        Self::feed(self, bytes)
+    }
+
+    fn pending(&mut self) -> &mut Vec<u8> {
+        &mut self.pending
+    }
+}
+
 fn padded_frame(record: &WalRecord) -> Vec<u8> {
     let record = record.encode_to_vec();
     let padding = (8 - record.len() % 8) % 8;
@@ -288,11 +318,6 @@ impl EndScan {
                 _ => {}
             }
         })
-    }
-
-    /// Returns the number of buffered bytes of an incomplete frame.
-    pub(crate) fn pending(&self) -> usize {
-        self.pending.len()
     }
 
     /// Prepares for the next file of the same WAL.
@@ -538,11 +563,11 @@ mod tests {
     }
 
     fn entry(index: u64, data: Vec<u8>) -> Vec<u8> {
-        framed(ENTRY_RECORD, Entry { kind: NORMAL_ENTRY, index, data }.encode_to_vec())
+        framed(ENTRY_RECORD, Entry { kind: NORMAL_ENTRY, term: 1, index, data }.encode_to_vec())
     }
 
     fn snapshot(index: u64) -> Vec<u8> {
-        framed(SNAPSHOT_RECORD, Snapshot { index }.encode_to_vec())
+        framed(SNAPSHOT_RECORD, Snapshot { index, ..Snapshot::default() }.encode_to_vec())
     }
 
     /// The result must not depend on where the reads end.
@@ -566,7 +591,7 @@ mod tests {
             scan.result().map(|end| (end.member_id.0, end.commit.0, end.last.0))
         };
         let owner = || framed(METADATA_RECORD, Metadata { member_id: 7, cluster_id: 9 }.encode_to_vec());
-        let state = |commit| framed(STATE_RECORD, HardState { commit }.encode_to_vec());
+        let state = |commit| framed(STATE_RECORD, HardState { term: 1, commit }.encode_to_vec());
         let put = |index| entry(index, v3_put(b"x"));
         assert_eq!(end(&[owner(), put(1), state(1), put(2), put(3)]), Some((7, 1, 3)));
         assert_eq!(end(&[owner(), put(1), put(2), put(3), put(2), state(1)]), Some((7, 1, 2)), "overwritten");
@@ -606,7 +631,7 @@ mod tests {
 
     #[test]
     fn a_membership_change_counts_only_after_the_first_batch() {
-        let change = |index| framed(ENTRY_RECORD, Entry { kind: 1, index, data: Vec::new() }.encode_to_vec());
+        let change = |index| framed(ENTRY_RECORD, Entry { kind: 1, term: 1, index, data: Vec::new() }.encode_to_vec());
         let large = |index| entry(index, V2Request { method: None, path: vec![0; FIRST_BATCH_BYTES] }.encode_to_vec());
         assert_eq!(scan(&[change(1), large(2)], None, 2), Some(V2Entries::None));
         assert_eq!(scan(&[large(1), change(2)], None, 2), Some(V2Entries::LateMembershipChange));

@@ -112,6 +112,7 @@ impl Draft {
             is_for_copy: input.is_copy(),
             hold_after: None,
             carry: None,
+            raft_reached: None,
             client_urls: None,
             checks,
             warnings,

@@ -15,6 +15,7 @@ use crate::plan::base::input::Input;
 use crate::plan::base::releases;
 use crate::plan::changes::create;
 use crate::plan::changes::membership::steps::retire;
+use crate::plan::model::LeftData;
 use crate::plan::model::{BackupAction, ClusterOp, Command, Kind, Note, Plan, Refusal, Rung, Step};
 use crate::plan::preconditions::checks::{disk_space, health, restart};
 use crate::plan::preconditions::data_swap;
@@ -82,12 +83,26 @@ fn plan(input: &Input<'_>, request: &DestroyRequest) -> Result<Plan, Vec<Refusal
     let running = Cluster { version: version.clone(), ..cluster.clone() };
     let backup = final_backup(&Input { cluster: &running, ..*input }, &survey, request, &mut findings);
     findings.stop_if_refused()?;
-    let advisories = Vec::from_iter(backup_note(backup.as_ref(), request));
+    // An interrupted run has not moved any data aside before it has completed its backup.
+    let is_whole = survey.members.iter().all(|member| member.view.data_dir().is_some_and(|data| data.has_member));
+    let first_backup = request.begun.as_ref().and_then(|begun| begun.backup.clone());
+    let final_backup = match (&backup, first_backup) {
+        (Some(_), _) => Some(LeftData::InPlace { first_backup: None }),
+        (None, first_backup @ Some(_)) if is_whole && !request.options.skips_backup => {
+            Some(LeftData::InPlace { first_backup })
+        }
+        (None, _) => None,
+    };
+    let final_backup = final_backup.map(|left| Step::final_backup(left, version));
+    let advisories = if final_backup.is_some() { Vec::new() } else { Vec::from_iter(backup_note(request)) };
     let mut steps = Vec::new();
     if let Some(action) = backup {
         backup::push_steps(cluster, &survey, action, "the backup is verified before any member stops", &mut steps);
     }
-    steps.extend(retirement_steps(cluster, &survey.members.iter().collect::<Vec<_>>()));
+    let mut retirement = retirement_steps(cluster, &survey.members.iter().collect::<Vec<_>>());
+    let after_stop = retirement.iter().take_while(|step| step.membership_change().is_none()).count();
+    retirement.splice(after_stop..after_stop, final_backup);
+    steps.extend(retirement);
     // Once the copy is gone, the same command must not turn to the cluster that the spec names.
     let copy = request.options.is_only_for_copy || !of_copy.is_empty();
     for member in of_copy {
@@ -256,13 +271,8 @@ fn final_backup(
     Some(action)
 }
 
-fn backup_note(backup: Option<&BackupAction>, request: &DestroyRequest) -> Option<Note> {
-    let text = match backup {
-        Some(_) => {
-            "stop the clients first: a write that follows the backup is only in the data that is moved aside".to_owned()
-        }
-        None => format!("an interrupted run took the final backup {}", request.begun.as_ref()?.backup.as_ref()?),
-    };
+fn backup_note(request: &DestroyRequest) -> Option<Note> {
+    let text = format!("an interrupted run took the final backup {}", request.begun.as_ref()?.backup.as_ref()?);
     Some(Note::warning(PlanRule::FinalBackup, text))
 }
 

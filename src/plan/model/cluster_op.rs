@@ -118,6 +118,10 @@ pub enum ClusterOp {
         members: Vec<MemberName>,
         timeout: Span,
     },
+    /// Give older data the leases, the users, the revision and the raft position that the stopped members have left.
+    CarryOver(Box<super::CarryOver>),
+    /// Store the data that the members had when they stopped. It takes the place of the run's earlier backup.
+    FinalBackup(Box<super::FinalBackup>),
     /// Write the marker file next to every data directory. This happens before the first directory is replaced, and
     /// again with the next phase before the first member starts.
     MarkReplacement(Box<Replacement>),
@@ -133,7 +137,7 @@ pub enum ClusterOp {
         /// The run that started the replacement, if it is canceled before any data was replaced.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         gives_up: Option<String>,
-        /// The amount by which the revision of the stopped members is raised first, when a restore is undone.
+        /// The amount by which an undone restore has raised the revision of the previous data.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         bump_revision: Option<u64>,
         members: BTreeMap<MemberName, MemberReplacement>,
@@ -194,6 +198,8 @@ impl ClusterOp {
             | Self::UninstallMember { .. }
             | Self::CreateMember(_)
             | Self::ReadyData { .. }
+            | Self::CarryOver(_)
+            | Self::FinalBackup(_)
             | Self::MarkReplacement(_)
             | Self::CompareRestored { .. }
             | Self::EndReplacement { .. }

@@ -7,8 +7,11 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::MemberReplacement;
 use super::{Action, ClusterOp, Kind, MembershipAction, MembershipChange, Operation, Plan};
+use crate::units::Version;
 use crate::units::{MemberName, Revision, Timestamp};
+use std::collections::BTreeMap;
 
 /// What older data gets from today's cluster before it serves.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,10 +21,10 @@ pub(crate) struct Carry {
     pub leases: bool,
     /// The users, the roles, and whether authentication is on.
     pub users: bool,
-    /// The member of a quorum that they are read from. Without one, leases that are shorter than the age of the data are left
-    /// out, and the users come from the members' files.
+    /// The member of a quorum that a first reading comes from, while the members still run.
     pub source: Option<MemberName>,
-    /// An interrupted run has stopped the members, so their files have today's leases.
+    /// The cluster has no quorum, but the files of one have today's leases. Without either, the older data keeps those of its own
+    /// leases that are longer than its age.
     pub leases_are_in_files: bool,
     /// The IDs under which an interrupted `-undo-restore` has moved those files aside.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
@@ -30,6 +33,41 @@ pub(crate) struct Carry {
     pub uses_authentication: bool,
     /// When the older data was current.
     pub data_of: Timestamp,
+}
+
+/// The edit of older data while all members are stopped.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct CarryOver {
+    /// See [`Replacement::id`](super::Replacement::id).
+    pub id: Option<String>,
+    pub members: BTreeMap<MemberName, MemberReplacement>,
+    /// The older data is already back in place, as after an undo. Otherwise it is staged.
+    pub is_in_place: bool,
+    /// No data has been replaced yet, so the members are started again if the edit fails.
+    pub resumes: bool,
+}
+
+/// The backup of the data that stopped members have left.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct FinalBackup {
+    pub of: LeftData,
+    /// The version that wrote the data.
+    pub version: Version,
+}
+
+/// Where the data of stopped members is.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(tag = "type", rename_all = "kebab-case")]
+pub(crate) enum LeftData {
+    /// `destroy` has yet to move it aside. If an interrupted run has taken the first backup, this is its ID.
+    InPlace { first_backup: Option<String> },
+    /// A restore or a rollback has moved it aside. See [`Replacement::id`](super::Replacement::id).
+    Replaced { id: Option<String> },
+    /// It is the restored data, which this run or the interrupted ones with these IDs have moved aside.
+    Undone { ids: BTreeSet<String> },
 }
 
 /// A way to return a cluster to an earlier version or to earlier data.
@@ -202,8 +240,19 @@ impl Plan {
     /// Returns what to add to a member's older data at `revision`. The planner does not know that revision, and so has counted
     /// from zero. Adding all of that would double the revision with each rollback.
     pub(crate) fn bump_at(&self, revision: Revision, planned: u64) -> u64 {
-        let counts_from_zero = self.request.choices.bump_revision.is_none() && !self.kind.recovers();
+        let counts_from_zero = self.request.choices.bump_revision.is_none() && self.kind.rolls_back();
         if counts_from_zero && planned > revision.0 { planned - revision.0 } else { planned }
+    }
+
+    pub(crate) fn carry_over(&self) -> Option<&CarryOver> {
+        self.cluster_ops().find_map(|operation| match operation {
+            ClusterOp::CarryOver(carry) => Some(&**carry),
+            _ => None,
+        })
+    }
+
+    pub(crate) fn has_final_backup(&self) -> bool {
+        self.cluster_ops().any(|operation| matches!(operation, ClusterOp::FinalBackup(_)))
     }
 
     /// Returns the amount by which the plan raises the revision.

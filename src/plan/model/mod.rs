@@ -42,7 +42,7 @@ pub(crate) use data_move::{DataLocation, DataMove, UnfinishedMove};
 pub(crate) use decisions::accept_options;
 pub(crate) use first_member::{FirstMemberHold, PausedPass};
 pub use gate::Gate;
-pub(crate) use going_back::{Carry, ClusterPart, Fate, WayBack};
+pub(crate) use going_back::{Carry, CarryOver, ClusterPart, Fate, FinalBackup, LeftData, WayBack};
 pub(crate) use host_repair::HostRepair;
 pub(crate) use keys::{KeyCount, KeyDiff, KeyFilter, KeyRestore, KeySource};
 pub use kind::Kind;
@@ -147,6 +147,9 @@ pub struct Plan {
     /// What the older data gets from today's cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) carry: Option<Box<Carry>>,
+    /// The highest raft index and term that the cluster is known to have reached, if the plan gives it a new log.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) raft_reached: Option<crate::facts::raft::RaftPosition>,
     /// Set if the plan builds a copy of another cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) copy: Option<Box<CopyPlan>>,

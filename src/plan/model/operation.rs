@@ -159,10 +159,11 @@ impl<'a> Operation<'a> {
     /// Returns whether its effect, if it fails, starts the members again that the run has stopped so far.
     pub(crate) fn resumes_on_failure(self) -> bool {
         use MembershipChange::{CopyAside, ForceNewCluster, Suspend};
-        matches!(
-            self,
-            Self::StopSurvivor(_) | Self::Membership(_, Suspend(_) | CopyAside { .. } | ForceNewCluster { .. })
-        )
+        match self {
+            Self::Cluster(ClusterOp::CarryOver(carry)) => carry.resumes,
+            Self::StopSurvivor(_) | Self::Membership(_, Suspend(_) | CopyAside { .. } | ForceNewCluster { .. }) => true,
+            _ => false,
+        }
     }
 
     pub(crate) fn hook(self) -> Option<&'a HookCall> {
@@ -198,10 +199,12 @@ impl<'a> Operation<'a> {
 
     /// Returns whether it only copies data, beside members that it leaves alone. A later run removes what is left of it.
     pub(crate) fn is_transfer(self) -> bool {
-        use ClusterOp::{Backup, ReadyData, Stage};
+        use ClusterOp::{Backup, FinalBackup, ReadyData, Stage};
         matches!(
             self,
-            Self::Cluster(Stage { .. } | Backup(_) | ReadyData { .. }) | Self::AssembleData(_) | Self::LayRestored(_)
+            Self::Cluster(Stage { .. } | Backup(_) | FinalBackup(_) | ReadyData { .. })
+                | Self::AssembleData(_)
+                | Self::LayRestored(_)
         )
     }
 }

@@ -136,8 +136,6 @@ pub(crate) struct Watchers {
     pub is_kubernetes: bool,
     /// It has the keys of Patroni.
     pub has_patroni: bool,
-    /// The data directories and rollback points that have a raft snapshot, each with its member.
-    pub with_raft_snapshot: BTreeSet<(MemberName, String)>,
 }
 
 pub(crate) fn needs(releases: &Releases, lookups: &[Lookup]) -> Vec<Need> {

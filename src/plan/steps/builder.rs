@@ -6,6 +6,7 @@ use crate::plan::base::estimate;
 use crate::plan::model::{
     Action, ClusterOp, Gate, MemberAction, MembershipAction, MembershipChange, Moment, Replacement, Step, StepId, Undo,
 };
+use crate::plan::model::{CarryOver, FinalBackup, LeftData};
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
 use crate::spec::model::{Cluster, Rollout};
 use crate::units::Bytes;
@@ -52,6 +53,16 @@ impl Step {
     pub(in crate::plan) fn end_replacement(replacement: &Replacement, gives_up: Option<String>, why: &str) -> Self {
         let members = replacement.members.clone();
         Self::new(ClusterOp::EndReplacement { gives_up, members, bump_revision: None }, why)
+    }
+
+    pub(in crate::plan) fn carry_over(order: CarryOver) -> Self {
+        let why = "clients must find their locks, their logins and a later revision before any member serves";
+        Self::new(ClusterOp::CarryOver(Box::new(order)), why)
+    }
+
+    pub(in crate::plan) fn final_backup(of: LeftData, version: &Version) -> Self {
+        let why = "only the files of the stopped members have every write that they have acknowledged";
+        Self::new(ClusterOp::FinalBackup(Box::new(FinalBackup { of, version: version.clone() })), why)
     }
 
     pub(in crate::plan) fn before(self, before: Vec<Gate>) -> Self {

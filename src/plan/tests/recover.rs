@@ -271,6 +271,7 @@ pub(crate) fn logged(revision: u64) -> KnownBackup {
         revision: Some(Revision(revision)),
         record: None,
         is_scheduled: true,
+        raft_index: Default::default(),
         interval: None,
         is_moment: true,
     }

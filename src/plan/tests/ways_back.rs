@@ -294,14 +294,14 @@ fn an_argument_that_the_old_version_lacks_is_refused() {
 }
 
 #[test]
-fn rollback_points_bump_the_revision_and_keep_the_holdings_or_ask() {
+fn rollback_points_bump_the_revision_and_keep_the_holdings() {
     let situation = upgraded(NEW, 3).situation;
-    let point_of = |member| (name(member), facts_of(&situation, member).data_dir.rollback_points[0].path.clone());
+
     let watchers = |bump_revision, is_kubernetes| Watchers {
         choices: RestoreChoices { bump_revision, ..RestoreChoices::default() },
         is_kubernetes,
         has_leases: true,
-        with_raft_snapshot: NAMES.map(point_of).into(),
+
         ..Watchers::default()
     };
     let planned = |watchers: &Watchers| roll_back(&situation, RollbackMethod::Points, watchers);
@@ -316,13 +316,5 @@ fn rollback_points_bump_the_revision_and_keep_the_holdings_or_ask() {
     assert_eq!([ClusterPart::Leases, ClusterPart::Users].map(|part| ordinary.fate_of(part)), [Fate::Stays; 2]);
     assert_eq!(open(ordinary), [""; 0]);
     assert_eq!(planned(&watchers(None, true)).unwrap().revision_bump(), Some(1_000_000_000));
-    assert_eq!(open(planned(&watchers(Some(0), false)).unwrap()), ["locks-go-back"]);
-
-    let mut young = watchers(None, true);
-    young.with_raft_snapshot.pop_last();
-    let unbumped = planned(&young).unwrap();
-    assert_eq!(unbumped.revision_bump(), None);
-    assert_eq!(open(unbumped), ["locks-go-back", "revisions-go-back"]);
-    young.choices.bump_revision = Some(500);
-    assert!(planned(&young).unwrap_err()[0].is(PlanRule::BumpRevisionSupported));
+    assert_eq!(planned(&watchers(Some(0), false)).unwrap().revision_bump(), None);
 }

@@ -72,6 +72,23 @@ locate_wal() { # WAL
     fi
 }
 
+# Sets $member_dir and $log_dir for a member's data, or with a SUFFIX for the data that is staged or was moved aside under that name.
+locate_data() { # DATA WAL SUFFIX
+    data_dir "$1"
+    locate_wal "$2"
+    log_dir=${unit:+$unit$3}
+    [ -n "$3" ] || log_dir=${wal_disk:-$log_dir}
+    unit_of_data
+    member_dir=$unit$3
+    [ -n "$inner" ] || member_dir=$member_dir/member
+    [ -z "$log_dir" ] || return 0
+    case $wal_inside in
+        '') log_dir=$member_dir/wal ;;
+        member/*) log_dir=$member_dir/${wal_inside#member/} ;;
+        *) log_dir=$unit$3/$wal_inside ;;
+    esac
+}
+
 refuse_if_busy() { # DATA WAL
     if is_busy "$@"; then
         describe_holder

@@ -53,9 +53,6 @@ remove_stale_copies() {
     set -f
 }
 
-listing() {
-    (enter_dir "$1" && find . -type f ! -name quorate-put-in-place -exec stat -c '%n %s %y' -- {} + 2>/dev/null | sort)
-}
 
 # The point also has the other files of the data directory as they were, perhaps with a CA that has been retired since. A member
 # that has lost its whole directory keeps those, because it could not start otherwise.
@@ -84,10 +81,7 @@ stage() { # FROM [FUNCTION that completes the copy]
     need=$(du -sk -- "$1" | awk '{ print $1 + 0; exit }')
     size=$((size + need))
     [ ! -d "$target" ] || return 0
-    # Nothing to do if the copy is already in place and no member has run on it, so it still matches the point.
-    if [ -d "$unit.quorate-replaced-$id" ] && [ -d "$unit" ] && [ "$(listing "$1")" = "$(listing "$unit")" ]; then
-        return 0
-    fi
+    
     remove_tree "$part"
     free=$(df -Pk -- "${unit%/*}/" | awk 'NR == 2 { print $4 + 0 }')
     copier=copy_entries

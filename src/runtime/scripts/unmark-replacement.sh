@@ -9,6 +9,7 @@ main() {
     [ -z "$unit" ] || remove_marker "$unit.quorate-replacing"
     # Remove this file last. A marker without it would mean that the data is not the replacement.
     flush "${marker%/*}/"
+    remove_marker "$real/member/quorate-snapshot"
     remove_marker "$real/member/quorate-put-in-place"
     finish ok
 }

@@ -1,4 +1,4 @@
-//! Tests restoring a backup next to a member's data directory, with a stand-in for the restore tool.
+//! Tests staging a backup next to a member's data directory.
 
 use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
@@ -6,48 +6,31 @@ use std::path::{Path, PathBuf};
 
 use super::{Fixture, digest_of, is_root};
 use crate::runtime::*;
-use crate::units::{Bytes, MemberName};
+use crate::units::{Bytes, Sha256};
 
 const ID: &str = "20261121T120000Z-0a1b2c3d";
 
-/// Creates the same layout as `snapshot restore`, and records its arguments.
-const TOOL: &str = r#"#!/bin/sh
-[ "$1 $2 $4" = "snapshot restore --data-dir" ] || exit 1
-[ "$ETCDCTL_API" = 3 ] || exit 1
-mkdir -p "$5/member/snap" "$5/member/wal" || exit 1
-cp "$3" "$5/member/snap/db"
-printf '%s\n' "$@" >"$5/member/wal/0.wal"
-"#;
+const DATABASE: [u8; 100_000] = [3; 100_000];
 
 struct Setup {
     site: Site,
     file: PathBuf,
-    tool: String,
-    peers: Vec<(MemberName, Vec<String>)>,
-    name: MemberName,
 }
 
-fn setup(fixture: &Fixture, tool: &str) -> Setup {
-    let site = fixture.stand_in("true");
+fn setup(fixture: &Fixture) -> Setup {
     let file = fixture.path("snapshot");
-    fs::write(&file, vec![3u8; 100_000]).unwrap();
-    let path = fixture.path("tool");
-    fs::write(&path, tool).unwrap();
-    fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).unwrap();
-    let name: MemberName = "m1".parse().unwrap();
-    let peers = vec![(name.clone(), vec!["http://10.0.0.11:2380".to_owned()])];
-    Setup { site, file, tool: path.to_str().unwrap().to_owned(), peers, name }
+    fs::write(&file, [&DATABASE[..], &Sha256::of(&DATABASE).0].concat()).unwrap();
+    Setup { site: fixture.stand_in("true"), file }
 }
 
 impl Setup {
-    fn request<'a>(&'a self, from: RestoreFrom<'a>) -> RestoreRequest<'a> {
+    fn request(&self, from: RestoreFrom) -> RestoreRequest<'_> {
         let size = Bytes(fs::metadata(&self.file).unwrap().len());
         RestoreRequest { id: ID, user: None, from, file: &self.file, size, sha256: digest_of(&self.file) }
     }
 
     fn snapshot(&self) -> RestoreRequest<'_> {
-        let identity = Identity { name: &self.name, initial_cluster: &self.peers, token: "quorate-restore-1" };
-        self.request(RestoreFrom::Snapshot { tool: &self.tool, identity, unsupported_arch: None, bump_revision: None })
+        RestoreRequest { sha256: Sha256::of(&DATABASE), ..self.request(RestoreFrom::Snapshot) }
     }
 
     fn data_path_with(&self, name: &str) -> PathBuf {
@@ -68,7 +51,7 @@ fn data_siblings(site: &Site) -> Vec<String> {
 #[tokio::test]
 async fn a_snapshot_is_restored_beside_the_data_with_its_owner_and_mode() {
     let fixture = Fixture::new().await;
-    let wanted = setup(&fixture, TOOL);
+    let wanted = setup(&fixture);
     fs::set_permissions(&wanted.site.data_dir, fs::Permissions::from_mode(0o750)).unwrap();
     if is_root() {
         std::os::unix::fs::chown(&wanted.site.data_dir, Some(4321), Some(4322)).unwrap();
@@ -82,22 +65,14 @@ async fn a_snapshot_is_restored_beside_the_data_with_its_owner_and_mode() {
     assert_eq!(staged.path, path.to_str().unwrap());
     assert!(!staged.already && staged.size >= Bytes(100_000), "{staged:?}");
     assert_eq!(data_siblings(&wanted.site), ["data".to_owned(), format!("data.quorate-in-{ID}")]);
-    assert_eq!(fs::read(path.join("member/snap/db")).unwrap(), vec![3u8; 100_000]);
+    assert_eq!(fs::read(path.join("member/snap/db")).unwrap(), DATABASE);
     let facts = fs::metadata(&path).unwrap();
     assert_eq!(facts.mode() & 0o7777, 0o750);
     if is_root() {
         let inside = fs::metadata(path.join("member/snap/db")).unwrap();
         assert_eq!((facts.uid(), facts.gid(), inside.uid(), inside.gid()), (4321, 4322, 4321, 4322));
     }
-    let tool_args = fs::read_to_string(path.join("member/wal/0.wal")).unwrap();
-    for fragment in [
-        "--name\nm1\n",
-        "--initial-cluster\nm1=http://10.0.0.11:2380\n",
-        "--initial-cluster-token\nquorate-restore-1\n",
-        "--initial-advertise-peer-urls\nhttp://10.0.0.11:2380\n",
-    ] {
-        assert!(tool_args.contains(fragment), "{tool_args}");
-    }
+    assert!(path.join("member/quorate-draft").exists());
     assert_eq!(fs::read_to_string(path.join("etcd.yml")).unwrap(), "name: m1");
     let again = restore_beside(&fixture.host, &wanted.site, &wanted.snapshot(), &|_| {}).await.unwrap();
     assert!(again.already);
@@ -107,7 +82,7 @@ async fn a_snapshot_is_restored_beside_the_data_with_its_owner_and_mode() {
 #[tokio::test]
 async fn staged_data_is_left_alone_while_a_marker_file_exists() {
     let fixture = Fixture::new().await;
-    let wanted = setup(&fixture, TOOL);
+    let wanted = setup(&fixture);
     fs::create_dir(wanted.data_path_with(".quorate-in-old")).unwrap();
     fs::write(wanted.data_path_with(".quorate-replacing"), "{}").unwrap();
     restore_beside(&fixture.host, &wanted.site, &wanted.snapshot(), &|_| {}).await.unwrap();
@@ -117,12 +92,12 @@ async fn staged_data_is_left_alone_while_a_marker_file_exists() {
 #[tokio::test]
 async fn a_dedicated_wal_directory_is_staged_next_to_itself() {
     let fixture = Fixture::new().await;
-    let mut wanted = setup(&fixture, TOOL);
+    let mut wanted = setup(&fixture);
     let wal = fixture.text("wal-disk/wal");
     fs::create_dir_all(&wal).unwrap();
     wanted.site.wal_dir = Some(wal.clone());
     restore_beside(&fixture.host, &wanted.site, &wanted.snapshot(), &|_| {}).await.unwrap();
-    assert!(Path::new(&format!("{wal}.quorate-in-{ID}/0.wal")).exists());
+    assert!(Path::new(&format!("{wal}.quorate-in-{ID}")).is_dir());
     let data = wanted.data_path_with(&format!(".quorate-in-{ID}"));
     assert!(data.join("member/snap/db").exists() && !data.join("member/wal").exists());
 }
@@ -131,23 +106,24 @@ async fn a_dedicated_wal_directory_is_staged_next_to_itself() {
 async fn a_wal_link_into_the_data_finds_the_restored_wal() {
     for target in ["old-wal", "member/wal"] {
         let fixture = Fixture::new().await;
-        let mut wanted = setup(&fixture, TOOL);
+        let mut wanted = setup(&fixture);
         let wal = Path::new(&wanted.site.data_dir).join(target);
         fs::create_dir_all(&wal).unwrap();
         let link = fixture.path("link");
         std::os::unix::fs::symlink(wal, &link).unwrap();
         wanted.site.wal_dir = Some(link.to_str().unwrap().to_owned());
         let staged = restore_beside(&fixture.host, &wanted.site, &wanted.snapshot(), &|_| {}).await.unwrap();
-        assert!(Path::new(&staged.path).join(target).join("0.wal").exists(), "{target}");
+        assert!(Path::new(&staged.path).join(target).is_dir(), "{target}");
     }
 }
 
 #[tokio::test]
-async fn a_failing_tool_leaves_no_staged_data() {
+async fn a_damaged_snapshot_leaves_no_staged_data() {
     let fixture = Fixture::new().await;
-    let wanted = setup(&fixture, "#!/bin/sh\necho 'Error: expected sha256 [1], got [2]' >&2; exit 1\n");
+    let wanted = setup(&fixture);
+    fs::write(&wanted.file, [&[4; 100_000][..], &Sha256::of(&DATABASE).0].concat()).unwrap();
     let error = restore_beside(&fixture.host, &wanted.site, &wanted.snapshot(), &|_| {}).await.unwrap_err().to_string();
-    assert!(error.contains("expected sha256"), "{error}");
+    assert!(error.contains("does not match its checksum"), "{error}");
     assert!(!wanted.data_path_with(&format!(".quorate-in-{ID}")).exists());
     assert!(Path::new(&wanted.site.data_dir).join("member/snap").exists());
 }
@@ -155,7 +131,7 @@ async fn a_failing_tool_leaves_no_staged_data() {
 #[tokio::test]
 async fn a_packed_data_directory_is_unpacked_and_a_broken_one_is_refused() {
     let fixture = Fixture::new().await;
-    let wanted = setup(&fixture, TOOL);
+    let wanted = setup(&fixture);
     let error = restore_beside(&fixture.host, &wanted.site, &wanted.request(RestoreFrom::DataDir), &|_| {}).await;
     assert!(matches!(error, Err(RuntimeError::Refused { .. })), "{error:?}");
     assert!(!wanted.data_path_with(&format!(".quorate-in-{ID}")).exists());
@@ -177,7 +153,7 @@ async fn a_packed_data_directory_is_unpacked_and_a_broken_one_is_refused() {
 #[tokio::test]
 async fn a_restore_works_without_an_existing_data_directory() {
     let fixture = Fixture::new().await;
-    let wanted = setup(&fixture, TOOL);
+    let wanted = setup(&fixture);
     fs::remove_dir_all(&wanted.site.data_dir).unwrap();
     let staged = restore_beside(&fixture.host, &wanted.site, &wanted.snapshot(), &|_| {}).await.unwrap();
     assert_eq!(fs::metadata(staged.path).unwrap().mode() & 0o7777, 0o700);
@@ -188,7 +164,7 @@ async fn a_restore_works_without_an_existing_data_directory() {
 async fn lack_of_disk_space_is_reported_before_anything_is_sent() {
     let fixture = Fixture::new().await;
     let disk = super::SmallDisk::mount(&fixture.path("run"), "1m");
-    let wanted = setup(&fixture, TOOL);
+    let wanted = setup(&fixture);
     let error = restore_beside(&fixture.host, &wanted.site, &wanted.snapshot(), &|_| {}).await.unwrap_err();
     assert!(matches!(error, RuntimeError::Refused { refusal: Refusal::NoSpace, .. }), "{error}");
     drop(disk);
@@ -198,19 +174,19 @@ async fn lack_of_disk_space_is_reported_before_anything_is_sent() {
 #[ignore = "needs root"]
 async fn a_restore_is_staged_inside_a_mount_point() {
     let fixture = Fixture::new().await;
-    let wanted = setup(&fixture, TOOL);
+    let wanted = setup(&fixture);
     let disk = super::SmallDisk::mount(wanted.site.data_dir.as_ref(), "200m");
     fs::create_dir(Path::new(&wanted.site.data_dir).join("member")).unwrap();
     let staged = restore_beside(&fixture.host, &wanted.site, &wanted.snapshot(), &|_| {}).await.unwrap();
     assert_eq!(staged.path, format!("{}/member.quorate-in-{ID}", wanted.site.data_dir));
-    assert!(Path::new(&staged.path).join("snap/db").exists() && Path::new(&staged.path).join("wal/0.wal").exists());
+    assert!(Path::new(&staged.path).join("snap/db").exists() && Path::new(&staged.path).join("wal").is_dir());
     drop(disk);
 }
 
 #[tokio::test]
 async fn a_missing_wal_directory_gets_the_owner_of_the_data() {
     let fixture = Fixture::new().await;
-    let mut wanted = setup(&fixture, TOOL);
+    let mut wanted = setup(&fixture);
     fs::create_dir_all(&wanted.site.data_dir).unwrap();
     if is_root() {
         std::os::unix::fs::chown(&wanted.site.data_dir, Some(4711), Some(4711)).unwrap();
@@ -219,7 +195,7 @@ async fn a_missing_wal_directory_gets_the_owner_of_the_data() {
     wanted.site.wal_dir = Some(wal.clone());
     restore_beside(&fixture.host, &wanted.site, &wanted.snapshot(), &|_| {}).await.unwrap();
     let owner = |path: &str| fs::metadata(path).unwrap().uid();
-    assert_eq!(owner(&format!("{wal}.quorate-in-{ID}/0.wal")), owner(&wanted.site.data_dir));
+    assert_eq!(owner(&format!("{wal}.quorate-in-{ID}")), owner(&wanted.site.data_dir));
 }
 
 #[tokio::test]

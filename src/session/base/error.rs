@@ -159,7 +159,9 @@ fn execute_hint(error: &ExecuteError) -> Fix {
         ExecuteError::Etcd(error) => etcd_hint(error),
         ExecuteError::State(_) => REPLAN_HINT(),
         ExecuteError::Backup(error) => backup_hint(error),
-        ExecuteError::HoldingsUnread { .. } => error.problem().joined_fix(),
+        ExecuteError::HoldingsUnread { .. } | ExecuteError::DataUnread { .. } | ExecuteError::NoDraft => {
+            error.problem().joined_fix()
+        }
         ExecuteError::CaChanged => fix!("create a new plan"),
         ExecuteError::Certificate { .. } => before_apply("check the file, the CA and the member's log"),
         ExecuteError::NoPassword { .. } => before_apply("set the user's `password` in the spec"),

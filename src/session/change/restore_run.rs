@@ -1,14 +1,14 @@
 //! Executes a restore, and keeps its source available until it has succeeded.
 
 use super::run::{Executor, Ran};
-use crate::backup::{BackupError, Repository, StoredBackup, load_signing_key, packed_set};
+use crate::backup::{BackupError, Repository, StoredBackup, packed_set};
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
 use crate::journal::Ending;
 use crate::plan::model::Plan;
 use crate::session::base::{Events, SessionError};
 use crate::session::observation::Live;
-use crate::units::{Hinted, Problem, fix, quorate};
+use crate::units::Hinted;
 
 impl Executor<'_> {
     /// Executes a restore plan, and removes its packed data on success. A marker file protects the backup from pruning
@@ -43,27 +43,8 @@ impl Executor<'_> {
             if let Err(error) = self.end_restores(backup) {
                 report(&error);
             }
-            if let Some(way_back) = self.way_back_from(plan, &ran) {
-                events(Event::notice(way_back));
-            }
         }
         Ok(ran)
-    }
-
-    /// Names the backup of the data that the restore has replaced. It has the ID of the run that began the restore.
-    fn way_back_from(&self, plan: &Plan, ran: &Ran) -> Option<Problem> {
-        let id = plan.replacement().and_then(|replacement| replacement.id.as_ref()).unwrap_or(&ran.run.id);
-        let first = self.state.run(id).ok()?.plan.ok()?;
-        first.backup_member()?;
-        let command = match load_signing_key(&self.store.trust()) {
-            Ok(_) => quorate!("restore", id.as_str()),
-            Err(_) => quorate!("restore", "-allow-unsigned", id.as_str()),
-        };
-        let fix = match first.summary.from.filter(|from| from.minor() > plan.summary.to.minor()) {
-            Some(from) => fix!("To bring it back, declare version = \"{from}\" and run ", command),
-            None => fix!("To bring it back, run ", command),
-        };
-        Some(Problem::observed(format!("backup {id} has the data that this restore has replaced")).fix(fix))
     }
 
     /// Removes the restore markers, including those of earlier restores that were abandoned for this one.

@@ -293,10 +293,10 @@ impl<'a> Executor<'a> {
                 _ => BTreeMap::new(),
             },
             signing_key: match plan.backup_member() {
-                // A restore needs only the spec, so its backup may be unsigned.
-                Some(_) if plan.kind.restores() => require_signing_key(&self.store.trust()).unwrap_or_default(),
-                Some(_) => require_signing_key(&self.store.trust())?,
-                None => None,
+                Some(_) if plan.replacement().is_none() => require_signing_key(&self.store.trust())?,
+                None if !plan.has_final_backup() => None,
+                // Going back needs only the spec, so its backups may be unsigned.
+                _ => require_signing_key(&self.store.trust()).unwrap_or_default(),
             },
             cluster,
             neighbors: neighbors.collect::<Result<_, _>>()?,
@@ -339,7 +339,8 @@ impl<'a> Executor<'a> {
             state: self.state.clone(),
             units_out_of_service: out_of_service.map(|view| view.name.clone()).collect(),
             signed_ahead: Default::default(),
-            today: Default::default(),
+            draft: Default::default(),
+            newer_data: live.newer_data.clone(),
         })
     }
 

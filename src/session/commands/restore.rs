@@ -2,14 +2,13 @@
 //! operation.
 
 use std::ops::ControlFlow;
-use std::path::Path;
 
 use super::copy::{Source, forget_destroyed_copy, open_for_copy};
 use super::missing_parts::plan_missing_parts;
 use super::rebuild::{Rebuild, prepare_rebuild};
 use super::sources::{RestoreOrigin, is_named_by_path, open_source, report_reading};
 use super::watchers::has_leases;
-use crate::backup::{self, ExamineBy, Examined, Opened, Repository, Tools, TrialListens, carried, packed_set};
+use crate::backup::{self, ExamineBy, Examined, Opened, Repository, Tools, TrialListens, packed_set};
 use crate::etcd::{Record, SnapshotDb};
 use crate::execute::interfaces::event::Event;
 use crate::execute::world::RestoreWorld;
@@ -195,7 +194,7 @@ async fn plan_opened(
     let fitted = backup::fit_quota(opened, quota, &scratch).await;
     let (opened, shrunk) = fitted.map_err(SessionError::NotRestorable)?;
     let packed_dir = state.restores_dir(&cluster.name)?;
-    let (opened, is_as_staged) = as_staged_earlier(opened, request.begin, &live, &packed_dir).await?;
+
     let highest_revision = highest_known_revision(store, live.is_store_down());
     let holds = Holds::read(&opened, &live).await;
     live.gathered.watchers.has_leases = holds.has_leases;
@@ -236,7 +235,7 @@ async fn plan_opened(
             add_key_digest(&mut examined, &opened).await;
         } else if !is_deferred && opened.is_large() {
             events(Event::slow_operation(StepId(0), "test restore", None));
-            examined = examine(history, ExamineBy::Start { bump: None }, &opened, &live).await?;
+            examined = examine(history, ExamineBy::Start, &opened, &live).await?;
         } else if !is_deferred {
             examined = examine(history, ExamineBy::Keys, &opened, &live).await?;
         }
@@ -300,12 +299,8 @@ async fn plan_opened(
     if live.evidence.chosen_branch != store.access.branch {
         plan.warnings.extend(inventory.identity.as_deref().and_then(branches::warn_of_choice_by_backup));
     }
-    if let (false, Some(v3)) = (is_as_staged, &mut examined.v3) {
-        // The members can only be compared with each other.
-        v3.keys = None;
-        v3.hash_kv = None;
-    }
-    live.restore = Some(RestoreWorld { opened, examined, is_as_staged, packed_dir, carried: Default::default() });
+
+    live.restore = Some(RestoreWorld { opened, examined, packed_dir });
     Ok(Planned { plan, live })
 }
 
@@ -399,10 +394,7 @@ async fn decide_restore(
     events: Events<'_>,
 ) -> Result<Plan, SessionError> {
     let dir = planner.history.state.restores_dir(&planner.cluster.name).ok();
-    let packed = |run: &str| {
-        dir.as_ref()
-            .is_some_and(|dir| carried::exists(dir, run) || packed_set::load(dir, run).is_ok_and(|set| set.is_some()))
-    };
+    let packed = |run: &str| dir.as_ref().is_some_and(|dir| packed_set::load(dir, run).is_ok_and(|set| set.is_some()));
     let plan = planner
         .decide(live, events, |input, gathered| {
             let from = RestoreInput {
@@ -479,23 +471,6 @@ async fn examine(
     };
     let examined = backup::examine(by, opened, &tools, &history.state.scratch_dir()?).await;
     examined.map_err(SessionError::NotRestorable)
-}
-
-/// Returns the snapshot that an interrupted restore has given the members, and whether that is really it. One with the holdings
-/// of that time exists only on the controller that began the restore.
-async fn as_staged_earlier(
-    opened: Opened,
-    begin: Begin,
-    live: &Live,
-    dir: &Path,
-) -> Result<(Opened, bool), SessionError> {
-    let Notes::One(note) = data_swap::notes(&live.observation.inventory) else { return Ok((opened, true)) };
-    let is_edited = begin == Begin::GoOn && note.has_holdings && note.source == opened.kept.manifest.id;
-    let Some(run) = note.id.as_deref().filter(|_| is_edited) else { return Ok((opened, true)) };
-    Ok(match carried::open(&opened, dir, run).await.map_err(SessionError::NotRestorable)? {
-        Some(carried) => (carried, true),
-        None => (opened, false),
-    })
 }
 
 /// What clients hold in a backup or in today's cluster, as far as the plan needs it.

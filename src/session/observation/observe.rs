@@ -60,6 +60,8 @@ pub struct Live {
     pub(in crate::session) archives: Vec<Release>,
     /// The backup to restore, if any.
     pub(in crate::session) restore: Option<RestoreWorld>,
+    /// What the store has beyond the survivor of a recovery.
+    pub(in crate::session) newer_data: Option<crate::backup::Opened>,
     pub(in crate::session) key_writes: Option<std::sync::Arc<crate::execute::interfaces::environment::KeyWrites>>,
     pub(in crate::session) keys_from_history: Option<FromHistory>,
     pub(in crate::session) locks: HostLocks,
@@ -214,6 +216,7 @@ impl Observer<'_> {
             releases: Vec::new(),
             archives: Vec::new(),
             restore: None,
+            newer_data: None,
             key_writes: None,
             keys_from_history: None,
             installations: Default::default(),

@@ -76,8 +76,8 @@ pub fn staging_rows(action: &RestoreAction) -> Vec<(&'static str, String)> {
              the real peer URLs, and send each data directory to its host",
             action.version
         ),
-        means => {
-            format!("{} snapshot restore of {} on each host, token quorate-restore-{id}", means.tool(), action.version)
+        RestoreMeans::EtcdctlSnapshotRestore | RestoreMeans::EtcdutlSnapshotRestore => {
+            format!("the snapshot becomes the database on each host, with a new raft log, token quorate-restore-{id}")
         }
     };
     let to = |(name, member): (&MemberName, &RestoreMember)| {

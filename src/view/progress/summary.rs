@@ -162,7 +162,12 @@ impl RunSummary {
             Detail::Backup { id, dir, size, revision, checks } => Some(BackupMade { id, dir, size, revision, checks }),
             _ => None,
         });
-        made.collect()
+        let mut made: Vec<BackupMade> = made.collect();
+        // A final backup takes the place of the first.
+        if self.plan().has_final_backup() {
+            made.drain(..made.len().saturating_sub(1));
+        }
+        made
     }
 
     pub fn rollback_points(&self) -> Vec<RollbackPointMade> {

@@ -222,6 +222,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         ignored: Default::default(),
         hold_after: None,
         carry: None,
+        raft_reached: None,
         client_urls: None,
         state_dir: "/work/.quorate".into(),
         modules_dir: None,

@@ -6,7 +6,7 @@ use crate::etcd::MemberRequest;
 use crate::execute::effects::member::{copy_timeout, describe_death};
 use crate::execute::effects::{done, failed, skipped, stale_voters};
 use crate::execute::gates::observer::Observer;
-use crate::execute::interfaces::environment::RevisionBump;
+use crate::execute::interfaces::environment::SurvivorEditError;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::facts::inventory::{Alarm, EtcdFacts};
@@ -113,6 +113,9 @@ impl Task<'_, '_> {
         // A forced start cannot remove a stale voter.
         if let Err(error) = stale_voters::correct_snapshot(self.performer, self.name).await {
             return Ok(Forced::NotStarted(EffectResult::from_error(&error, Vec::new())));
+        }
+        if let Some(failure) = self.edit_survivor().await {
+            return Ok(Forced::Exited(failure));
         }
         let timeout = world.cluster.rollout.ready_timeout.duration();
         let wait = world.clock.wait_up_to(timeout).every(POLL_INTERVAL);
@@ -236,27 +239,45 @@ impl Task<'_, '_> {
         match self.stop_for_restart(observer).await? {
             Some(failure) => Ok(failure),
             None => {
-                if let Some(amount) = bump {
-                    self.bump_revision(amount).await?;
+                if bump.is_some() && !self.performer.is_survivor_bumped.get() {
+                    self.bump_revision().await;
                 }
                 self.start_with(&[]).await
             }
         }
     }
 
+    /// Gives the survivor all that clients hold before any of them can reach it. Returns a failure if it must not be started.
+    async fn edit_survivor(&self) -> Option<EffectResult> {
+        match self.edit().await {
+            Ok(()) => None,
+            Err(SurvivorEditError::Skipped(error)) => {
+                self.performer.notice(format!("{} starts with its own users and raft log: {error}", self.name));
+                None
+            }
+            Err(SurvivorEditError::Failed(error)) => Some(EffectResult::from_error(&error, Vec::new())),
+        }
+    }
+
     /// The forced start has applied the whole log, and the database is closed now. A failure must not keep the cluster down.
-    async fn bump_revision(&self, amount: u64) -> Result<(), ExecuteError> {
-        let data_dir = self.member()?.site.data_dir.as_str();
-        let order = RevisionBump {
-            amount,
-            sources: vec![(self.name, data_dir)],
-            targets: vec![(self.name, data_dir)],
-            staged_id: None,
-        };
-        if let Err(error) = self.performer.bump_revision(self.step, self.name, &order).await {
+    async fn bump_revision(&self) {
+        if let Err(SurvivorEditError::Skipped(error) | SurvivorEditError::Failed(error)) = self.edit().await {
             self.performer.notice(format!(
-                "restart every client that watches, because the revision could not be bumped: {error}"
+                "restart every client that watches or is logged in, because the revision could not be bumped: {error}"
             ));
+        }
+    }
+
+    async fn edit(&self) -> Result<(), SurvivorEditError> {
+        let performer = self.performer;
+        if performer.plan.raft_reached.is_none() {
+            return Ok(());
+        }
+        let turn = performer.turn(self.step, self.name);
+        let edited = performer.world.older_data.edit_survivor(&turn, performer.plan.revision_bump()).await?;
+        if edited.is_bumped {
+            performer.is_survivor_bumped.set(true);
+            performer.notice(format!("the revision is bumped to {}", edited.revision));
         }
         Ok(())
     }

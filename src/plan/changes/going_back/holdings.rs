@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::facts::inventory::MemberView;
 use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::health::traces::is_emptied;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::model::{Carry, Replacement, RestoreChoices};
@@ -50,7 +52,7 @@ pub(in crate::plan) fn carry(
     let carry = Carry {
         leases: !choices.restores_leases,
         users: keeps_users && why_not_users.is_none(),
-        leases_are_in_files: source.is_none() && data_swap::notes(input.inventory) != Notes::None,
+        leases_are_in_files: source.is_none() && has_files_of_quorum(input, &survey),
         source: source.map(|member| member.view.name.clone()),
         undone_by: undone_by(input),
         uses_authentication,
@@ -59,7 +61,16 @@ pub(in crate::plan) fn carry(
     (carry.leases || carry.users).then(|| Box::new(carry))
 }
 
-fn undone_by(input: &Input<'_>) -> BTreeSet<String> {
+/// An interrupted run may have moved some of them aside.
+fn has_files_of_quorum(input: &Input<'_>, survey: &Survey<'_>) -> bool {
+    let has_database = |member: &&SurveyedMember<'_>| {
+        member.view.data_dir().is_some_and(|data| data.db_size.is_some()) && !is_emptied(input.inventory, member)
+    };
+    data_swap::notes(input.inventory) != Notes::None
+        || survey.members.iter().filter(has_database).count() >= survey.quorum()
+}
+
+pub(in crate::plan) fn undone_by(input: &Input<'_>) -> BTreeSet<String> {
     let Notes::One(note) = data_swap::notes(input.inventory) else { return BTreeSet::new() };
     let each = input.inventory.members.iter().filter_map(MemberView::data_dir);
     each.flat_map(|data| note.undone_by(data)).cloned().collect()
@@ -86,7 +97,7 @@ pub(in crate::plan) fn resumed_choices(
     RestoreChoices { restores_leases: note.restores_leases, restores_users: note.restores_users, ..asked }
 }
 
-pub(super) fn uses_authentication(cluster: &Cluster, survey: &Survey<'_>) -> bool {
+pub(in crate::plan) fn uses_authentication(cluster: &Cluster, survey: &Survey<'_>) -> bool {
     cluster.auth.as_ref().is_some_and(|auth| auth.enabled)
         || survey.is_authentication_on()
         || (cluster.client.login.is_some() && !survey.any_serving())

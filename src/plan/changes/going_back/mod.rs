@@ -3,6 +3,7 @@
 pub(in crate::plan) mod holdings;
 pub(in crate::plan) mod options;
 pub(crate) mod revisions;
+pub(in crate::plan) mod safety_backup;
 
 use std::collections::BTreeSet;
 

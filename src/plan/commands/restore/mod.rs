@@ -11,7 +11,7 @@ pub(in crate::plan) mod members;
 pub(crate) mod quota;
 mod resume;
 mod revisions;
-mod safety_backup;
+
 pub(crate) mod start_time;
 mod steps;
 
@@ -30,6 +30,7 @@ use crate::plan::changes::create::start;
 use crate::plan::changes::going_back;
 use crate::plan::changes::going_back::holdings::{self, OlderData};
 use crate::plan::changes::going_back::revisions::NARROW_MARGIN;
+use crate::plan::changes::going_back::safety_backup;
 use crate::plan::model::{Carry, Command, Kind, Plan, Proof, Refusal, RestoreChoices, RestoreSource, Rung};
 use crate::plan::preconditions::checks::{architecture, disk_space, health, hosts, min_members, safe_start};
 use crate::plan::preconditions::data_swap;
@@ -59,8 +60,7 @@ pub struct RestoreInput<'a> {
     pub is_copy: bool,
     /// The backup or today's cluster has leases.
     pub has_leases: bool,
-    /// Returns whether the controller has what the given run made from the backup: the packed data directories of a v2 backup,
-    /// or a snapshot with the holdings of that time.
+    /// Returns whether the controller has the data directories that the given run has made of a v2 backup.
     pub packed: &'a dyn Fn(&str) -> bool,
 }
 
@@ -168,7 +168,10 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
         let installed = input.inventory.only(|name| survey.member(name).is_some_and(|member| member.facts().is_some()));
         create::disks_mounted(&Survey::from_inventory(&installed), &mut findings);
     }
-    let safety_backup = if under_way.is_none() { safety_backup::action(from, &survey, &mut findings) } else { None };
+    let safety_backup = match under_way.is_none() && !from.choices.skips_backup {
+        true => safety_backup::action(input, &survey, Some(&input.cluster.version), &mut findings),
+        false => None,
+    };
     crate::plan::base::releases::check_restore_tool(input, pins.values().copied(), &mut findings);
     let (Some(means), true) = (means, findings.refusals.is_empty()) else { return Err(findings.refusals) };
     warn_data_loss(from, &survey, &mut findings);
@@ -193,6 +196,9 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
         members,
         binaries,
         to_make: to_create,
+        has_final_backup: !from.choices.skips_backup
+            && !from.is_copy
+            && (under_way.is_some() || safety_backup::is_final_due(&survey)),
         safety_backup,
         pins: &pins,
     };
@@ -202,8 +208,10 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let draft = Draft::new(Kind::Restore, existing_version(&survey).as_ref(), to).rungs([rung]);
     let mut plan = draft.releases(pins.values().copied()).finish(input, &survey, findings);
     plan.request.command = Command::restoring(from.backup, input.cluster, from.begin == Begin::Anew, None);
-    // A restore that goes on has its data already.
-    plan.carry = carry.filter(|_| under_way.is_none());
+    if plan.carry_over().is_some() {
+        plan.carry = carry;
+        plan.raft_reached = Some(going_back::revisions::raft_reached(input));
+    }
     plan.request.choices = from.choices;
     going_back::review(&mut plan, input)?;
     crate::plan::changes::tools::add_to_rollback(&mut plan, input.inventory);

@@ -199,8 +199,7 @@ pub(super) fn check(
 /// starts over if the files that the original run has made are gone.
 pub(super) fn can_resume(from: &RestoreInput<'_>, note: &Replacement, means: RestoreMeans) -> bool {
     let id = note.id.as_deref().unwrap_or_default();
-    let is_made_here = means == RestoreMeans::ForceNewCluster || note.has_holdings;
-    !is_made_here || !replaces(note) || (from.packed)(id)
+    means != RestoreMeans::ForceNewCluster || !replaces(note) || (from.packed)(id)
 }
 
 /// Refuses to resume if a member has disappeared. The others may have accepted writes since they started, and it has no

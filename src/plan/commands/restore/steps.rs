@@ -16,6 +16,8 @@ use crate::plan::model::{
     Action, BackupAction, BinaryChange, ClusterOp, CreateAction, DowngradeOrder, Gate, Proof, ReplaceAction,
     Replacement, ReplacementPhase, RestoreAction, RestoreMember, RestoreSource, Step, Undo,
 };
+use crate::plan::model::{CarryOver, LeftData};
+use crate::plan::preconditions::data_swap::{Notes, notes};
 use crate::plan::preconditions::path::downgrade_path;
 use crate::plan::steps::stage_op;
 use crate::units::{MemberName, Sha256};
@@ -34,6 +36,7 @@ pub struct StepInputs<'a> {
     pub binaries: BTreeMap<MemberName, BinaryChange>,
     pub to_make: Vec<CreateAction>,
     pub safety_backup: Option<BackupAction>,
+    pub has_final_backup: bool,
     pub replacement: Replacement,
     pub pins: &'a Pins<'a>,
 }
@@ -97,20 +100,12 @@ fn add_preparation(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     steps.push(Step::new(action, why).takes(estimate::backup(from.backup.size(), crate::spec::model::Verify::Restore)));
 }
 
-/// Returns the programs needed on the hosts: the restore tool, `etcd` if a binary is replaced, or all programs for a
-/// new member.
+/// Returns the programs needed on the hosts: `etcd` if a binary is replaced, or all programs for a new member.
 fn programs(from: &StepInputs<'_>) -> Vec<String> {
     if !from.to_make.is_empty() {
         return releases::programs(from.input.releases);
     }
-    let mut programs = Vec::new();
-    if !from.binaries.is_empty() {
-        programs.push("etcd".to_owned());
-    }
-    if from.means != RestoreMeans::ForceNewCluster {
-        programs.push(from.means.tool().to_owned());
-    }
-    programs
+    if from.binaries.is_empty() { Vec::new() } else { vec!["etcd".to_owned()] }
 }
 
 fn stop_and_replace(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
@@ -119,6 +114,11 @@ fn stop_and_replace(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     if !existing.is_empty() {
         let why = "no member may serve the old data while others serve the restored data";
         steps.push(Step::stop_all(existing, rollout, why));
+    }
+    if from.means != RestoreMeans::ForceNewCluster {
+        let resumes = notes(from.input.inventory) == Notes::None;
+        let members = from.replacement.members.clone();
+        steps.push(Step::carry_over(CarryOver { id: from.id.clone(), members, is_in_place: false, resumes }));
     }
     let why = "the marker files show later runs that a restore is in progress, and block other operations";
     let action = ClusterOp::MarkReplacement(Box::new(from.replacement.clone()));
@@ -168,6 +168,9 @@ fn start_and_verify(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let former_members = from.replacement.member_list.iter().map(|member| member.id).collect();
     let action = ClusterOp::CompareRestored { backup: Box::new(from.backup.clone()), former_members };
     steps.push(Step::new(action, why).takes(estimate::read(from.backup.size())));
+    if from.has_final_backup && from.replacement.members.values().any(|member| !member.was_empty) {
+        steps.push(Step::final_backup(LeftData::Replaced { id: from.id.clone() }, &from.replacement.from));
+    }
     let why = "the restore is complete, so other commands are allowed again";
     steps.push(Step::end_replacement(&from.replacement, None, why));
 }

@@ -12,9 +12,11 @@ use crate::plan::base::draft::Draft;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::transition::Transition;
 use crate::plan::changes::going_back;
+use crate::plan::changes::going_back::safety_backup;
 use crate::plan::commands::rollback::binaries::{self, MemberVersions};
 use crate::plan::commands::rollback::steps::steps;
 use crate::plan::commands::rollback::{PointSet, Rollback, RollbackInput, RollbackMethod, points};
+use crate::plan::model::{BackupAction, ReleasePin};
 use crate::plan::model::{
     DataCopy, Kind, MemberReplacement, REPLACEMENT_FORMAT, Refusal, Replacement, ReplacementKind, ReplacementPhase,
     Step,
@@ -43,6 +45,9 @@ pub fn begin(
     let everyone = survey.names_where(|_| true).into_iter().collect();
     hosts::check(&from.input, survey, &Transition::restart(&from.input.cluster.version, everyone), &mut findings);
     let members = replacements(from, survey, &set, &mut findings);
+    let first_backup =
+        if from.skips_backup { None } else { safety_backup::action(&from.input, survey, None, &mut findings) };
+    let tool = pin_for_v2_backup(from, survey, first_backup.as_ref(), &mut findings);
     findings.stop_if_refused()?;
     let quorum = set.members.len() / 2 + 1;
     let names: Vec<MemberName> = set.members.iter().map(|(name, _)| name.clone()).collect();
@@ -66,9 +71,29 @@ pub fn begin(
         members,
     };
     warn_of_loss(&set, versions, &mut findings);
-    let steps = steps(from.input.cluster, survey, &replacement);
-    let draft = Draft::new(Kind::Rollback, Some(&versions.newest), to).steps(steps, clients(&set));
+    let steps = steps(from, survey, &replacement, first_backup);
+    let draft = Draft::new(Kind::Rollback, Some(&versions.newest), to).steps(steps, clients(&set)).releases(tool);
     Ok(draft.finish(&from.input, survey, findings).into())
+}
+
+/// Returns the release whose etcdctl backs up the v2 keys on their member's host, if there are any.
+fn pin_for_v2_backup<'a>(
+    from: &RollbackInput<'a>,
+    survey: &Survey<'_>,
+    backup: Option<&BackupAction>,
+    findings: &mut Findings,
+) -> Option<&'a ReleasePin> {
+    let backup = backup.filter(|backup| backup.v2.is_some())?;
+    let arch = &survey.member(&backup.member)?.host()?.arch;
+    let pin = from.input.releases.iter().find(|pin| pin.version == backup.tools && pin.arch == *arch);
+    if pin.is_none() {
+        findings.rule(PlanRule::ReleaseAvailable).refuse(
+            Problem::observed(format!("etcd {} for {arch} is not available", backup.tools))
+                .expected("its etcdctl must back up today's v2 keys")
+                .fix("make the release available. To go on without a backup of today's data, add -skip-backup"),
+        );
+    }
+    pin
 }
 
 /// Plans the rest of an interrupted rollback.
@@ -113,7 +138,7 @@ pub fn finish(from: &RollbackInput<'_>, survey: &Survey<'_>, note: &Replacement)
             .warn(format!("{}; those writes will be lost", describe_new_writes(survey, note)));
     }
     let note = &Replacement { phase, ..note.clone() };
-    let steps = steps(from.input.cluster, survey, note);
+    let steps = steps(from, survey, note, None);
     let clients = vec![match loses_writes {
         true => "the cluster is unavailable from when all members are stopped until the first quorum is up".to_owned(),
         false => "the cluster is unavailable until the last steps, because members are down or not all rolled back yet"
@@ -284,8 +309,7 @@ fn warn_of_loss(set: &PointSet, versions: &MemberVersions, findings: &mut Findin
         None => "an unknown number of entries".to_owned(),
     };
     findings.rule(PlanRule::WritesLost).warn(format!(
-        "every write since the newest rollback point ({}) is lost: {entries}. The lost data stays on each host in the \
-         data directory that is moved aside, but etcd {} cannot read it",
+        "every write since the newest rollback point ({}) is lost: {entries}. etcd {} cannot read the data that has them",
         set.taken_last(),
         set.version
     ));

@@ -71,6 +71,8 @@ pub struct RollbackInput<'a> {
     pub asked: &'a RollbackRequest,
     /// The latest run was an unfinished rollback. It still has to be verified, even if all members are rolled back.
     pub is_unproved: bool,
+    /// The data that the rollback points replace is only moved aside.
+    pub skips_backup: bool,
 }
 
 impl<'a> RollbackInput<'a> {
@@ -99,11 +101,31 @@ pub fn is_declared(input: &Input<'_>) -> bool {
 pub(crate) fn decide(input: &Input<'_>, asked: &RollbackRequest, gathered: &Gathered) -> PlanResult<Rollback> {
     gathered.require([Need::PastChanges(asked.to.clone())])?;
     let PastChanges { runs, backups, is_unverified } = &gathered.past;
-    let from = RollbackInput { input: *input, runs, backups, asked, is_unproved: *is_unverified };
+    let from = RollbackInput {
+        input: *input,
+        runs,
+        backups,
+        asked,
+        is_unproved: *is_unverified,
+        skips_backup: gathered.watchers.choices.skips_backup,
+    };
     let mut rollback = match plan(&from) {
-        Err(refusals) if refusals.iter().all(|refusal| refusal.is(PlanRule::OldBinaryKept)) => {
+        Err(refusals)
+            if refusals
+                .iter()
+                .all(|refusal| refusal.is(PlanRule::OldBinaryKept) || refusal.is(PlanRule::ReleaseAvailable)) =>
+        {
+            let mut wanted = BTreeSet::new();
+            if refusals.iter().any(|refusal| refusal.is(PlanRule::OldBinaryKept)) {
+                wanted.extend(wanted_releases(&from));
+            }
+            if refusals.iter().any(|refusal| refusal.is(PlanRule::ReleaseAvailable)) {
+                let survey = Survey::from_inventory(input.inventory);
+                let running = survey.serving_in_cluster().map(|(_, etcd)| etcd.server_version.clone()).max();
+                wanted.extend(crate::plan::base::releases::for_each_host(input.inventory, running.as_slice()));
+            }
             let with_releases = |input: &Input<'_>| plan(&RollbackInput { input: *input, ..from });
-            gathered.with_releases(input, &wanted_releases(&from), with_releases)??
+            gathered.with_releases(input, &wanted, with_releases)??
         }
         first => first?,
     };

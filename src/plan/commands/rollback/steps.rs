@@ -1,25 +1,55 @@
 //! The steps that replace a whole cluster's data and start it again, from the phase recorded on the hosts.
 
+use super::RollbackInput;
 use crate::facts::survey::{Survey, SurveyedMember};
+use crate::plan::Input;
 use crate::plan::base::estimate;
+use crate::plan::changes::going_back::{revisions, safety_backup};
 use crate::plan::model::{
     Action, BinaryChange, ClusterOp, Gate, MemberAction, Moment, ReplaceAction, Replacement, ReplacementPhase, Step,
     TurnOp, Undo,
 };
+use crate::plan::model::{BackupAction, CarryOver, LeftData};
+use crate::plan::steps::backup;
 use crate::plan::steps::watch;
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
 
 /// Returns the remaining steps for the replacement's current phase.
-pub fn steps(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement) -> Vec<Step> {
+pub fn steps(
+    from: &RollbackInput<'_>,
+    survey: &Survey<'_>,
+    replacement: &Replacement,
+    first_backup: Option<BackupAction>,
+) -> Vec<Step> {
+    let Input { cluster, knowledge, .. } = from.input;
+    let has_final_backup = !from.skips_backup && (replacement.id.is_some() || safety_backup::is_final_due(survey));
     let mut steps = Vec::new();
     if replacement.phase == ReplacementPhase::Replacing {
         add_preparation(survey, replacement, &mut steps);
-        replace(cluster, replacement, &mut steps);
+        if let Some(action) = first_backup {
+            backup::push_steps(cluster, survey, action, "today's data can be restored in turn", &mut steps);
+        }
+        let why = "all members are rolled back together, because none may keep data from the newer version";
+        steps.push(Step::stop_all(replacement.members.keys().cloned().collect(), &cluster.rollout, why));
+        if revisions::has_database(knowledge, &replacement.to) {
+            let id = replacement.id.clone();
+            let members = replacement.members.clone();
+            steps.push(Step::carry_over(CarryOver { resumes: id.is_none(), id, members, is_in_place: false }));
+        }
+        replace(replacement, &mut steps);
         steps.push(mark(replacement, ReplacementPhase::Starting));
     }
     start(cluster, survey, replacement, &mut steps);
-    end(cluster, survey, replacement, &mut steps);
+    verify(cluster, survey, replacement, &mut steps);
+    if has_final_backup {
+        steps.push(Step::final_backup(LeftData::Replaced { id: replacement.id.clone() }, &replacement.from));
+    }
+    steps.push(Step::end_replacement(
+        replacement,
+        None,
+        "the rollback is complete, so other commands are allowed again",
+    ));
     steps
 }
 
@@ -42,10 +72,7 @@ fn add_preparation(survey: &Survey<'_>, replacement: &Replacement, steps: &mut V
     }
 }
 
-fn replace(cluster: &Cluster, replacement: &Replacement, steps: &mut Vec<Step>) {
-    let members: Vec<MemberName> = replacement.members.keys().cloned().collect();
-    let why = "all members are rolled back together, because none may keep data from the newer version";
-    steps.push(Step::stop_all(members, &cluster.rollout, why));
+fn replace(replacement: &Replacement, steps: &mut Vec<Step>) {
     steps.push(mark(replacement, ReplacementPhase::Replacing));
     for (name, member) in &replacement.members {
         let why = "takes two renames and a binary swap, and deletes nothing";
@@ -118,7 +145,7 @@ fn binary<'r>(replacement: &'r Replacement, name: &MemberName) -> Option<&'r Bin
     replacement.members.get(name)?.binary.as_ref()
 }
 
-fn end(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps: &mut Vec<Step>) {
+fn verify(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps: &mut Vec<Step>) {
     let rollout = &cluster.rollout;
     let health_gates = Gate::health_by_name(replacement.members.keys().cloned().collect(), false, rollout.gate_timeout);
     let minor = replacement.to.minor();
@@ -130,6 +157,4 @@ fn end(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps:
     steps.push(Step::new(finish, why).takes(estimate::member(&[], &after)).after(after));
     let why = "confirms that the start order was correct: all members must hold the same data";
     steps.push(Step::compare_data(Moment::AtTheEnd, survey, why).before(health_gates));
-    let why = "the rollback is complete, so other commands are allowed again";
-    steps.push(Step::end_replacement(replacement, None, why));
 }

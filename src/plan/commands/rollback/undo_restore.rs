@@ -9,11 +9,13 @@ use crate::plan::base::draft::Draft;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::changes::going_back::revisions;
+use crate::plan::changes::going_back::{holdings, safety_backup};
 use crate::plan::commands::rollback::Rollback;
 use crate::plan::model::{
     Action, BinaryChange, Command, Gate, Kind, MemberReplacement, Refusal, ReplaceAction, Replacement, RollbackMethod,
     Step, Undo,
 };
+use crate::plan::model::{CarryOver, LeftData, RestoreChoices};
 use crate::plan::preconditions::checks::safe_start;
 use crate::plan::preconditions::data_swap::{self, Notes, lacks_previous_data, may_have_served, why_not_undoable};
 use crate::plan::preconditions::needs::Watchers;
@@ -52,7 +54,8 @@ pub(crate) fn plan(input: &Input<'_>, watchers: &Watchers) -> Result<Rollback, V
         findings.rule(PlanRule::WritesLost).warn(text);
     }
     let clients = vec!["the cluster is unavailable until the members have started again".to_owned()];
-    let draft = Draft::new(Kind::Rollback, Some(&note.to), &note.from).steps(steps(input, &note), clients);
+    let draft = Draft::new(Kind::Rollback, Some(&note.to), &note.from)
+        .steps(steps(input, &survey, &note, watchers.choices), clients);
     let mut plan = draft.finish(input, &survey, findings);
     plan.request.command = Command::Rollback { to: None, method: RollbackMethod::UndoRestore };
     revisions::attach(&mut plan, input, watchers)?;
@@ -81,7 +84,7 @@ fn obstacle(input: &Input<'_>, member: &SurveyedMember<'_>, note: &Replacement) 
     is_wal_a_mount.then(|| format!("the WAL directory of {name} is a mount point"))
 }
 
-fn steps(input: &Input<'_>, note: &Replacement) -> Vec<Step> {
+fn steps(input: &Input<'_>, survey: &Survey<'_>, note: &Replacement, choices: RestoreChoices) -> Vec<Step> {
     let rollout = &input.cluster.rollout;
     let members: Vec<MemberName> = note.members.keys().cloned().collect();
     let why = "no member may serve the restored data while others serve the previous data";
@@ -97,10 +100,18 @@ fn steps(input: &Input<'_>, note: &Replacement) -> Vec<Step> {
         let why = "the restore has only moved the previous data aside";
         steps.push(Step::new(Action::RevertData(Box::new(revert)), why).undo(Undo::MoveBack));
     }
+    let has_served = revisions::restored_data_may_have_served(survey, note);
+    if has_served && revisions::has_database(input.knowledge, &note.from) {
+        let members = note.members.clone();
+        steps.push(Step::carry_over(CarryOver { id: note.id.clone(), members, is_in_place: true, resumes: false }));
+    }
     steps.push(Step::end_replacement(note, note.id.clone(), "every member is as it was before the restore"));
     let within = rollout.ready_timeout;
     let start = Step::start_together(members, "the members need each other for quorum").undo(Undo::NothingToUndo);
     steps.push(start.after(vec![Gate::AllServe { within }, Gate::OneLeader { within }]));
+    if has_served && !choices.skips_backup && safety_backup::is_final_due(survey) {
+        steps.push(Step::final_backup(LeftData::Undone { ids: holdings::undone_by(input) }, &note.to));
+    }
     steps
 }
 

@@ -42,6 +42,7 @@ pub fn rollback_of(case: Situation) -> RollbackCase {
         backups: BTreeMap::new(),
         asked: RollbackRequest::default(),
         is_unproved: false,
+        skips_backup: false,
         releases: Vec::new(),
     }
 }

@@ -76,7 +76,11 @@ impl Observer<'_> {
         let id = &manifest.id;
         let observed = if own.is_same_cluster(other) {
             format!("backup {id} is of {}; this spec is {}", describe_branch(other), describe_branch(&own))
-        } else if self.state.runs_of(&self.cluster.name).is_ok_and(|runs| runs.contains(id)) {
+        } else if self
+            .state
+            .runs_of(&self.cluster.name)
+            .is_ok_and(|runs| runs.iter().any(|run| run == crate::state::run_of_backup(id)))
+        {
             return Ok(());
         } else {
             let name = &self.cluster.name;

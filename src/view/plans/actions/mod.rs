@@ -141,6 +141,12 @@ fn describe_cluster_op(plan: &Plan, operation: &ClusterOp) -> Description {
 
         ClusterOp::ReadyData { id, members } => replacement::stage_rollback_points(plan, id.as_deref(), members)
             .running_as("staging data", "stage copies of the rollback points"),
+        ClusterOp::CarryOver(_) => {
+            replacement::carry_over(plan).running_as("carrying over", "carry over what clients hold")
+        }
+        ClusterOp::FinalBackup(_) => {
+            replacement::final_backup().running_as("final backup", "back up what the stopped members have left")
+        }
         ClusterOp::MarkReplacement(marked) => replacement::mark(marked)
             .running_as("writing the marker files", "write a marker file next to each data directory"),
         ClusterOp::CompareRestored { backup, .. } => {

@@ -64,6 +64,32 @@ pub(super) fn mark(replacement: &Replacement) -> Description {
     }
 }
 
+pub(super) fn carry_over(plan: &Plan) -> Description {
+    let carry = plan.carry.as_deref();
+    let parts = [
+        (carry.is_some_and(|carry| carry.leases), "leases"),
+        (carry.is_some_and(|carry| carry.users), "users"),
+        (plan.revision_bump().is_some(), "revision"),
+        (true, "raft position"),
+    ];
+    let parts = listed(parts.into_iter().filter(|(is_carried, _)| *is_carried).map(|(_, part)| part));
+    Description {
+        summary: format!("carry over today's {parts}"),
+        headline: format!(
+            "read today's {parts} from the files of the stopped members, and write them to the older data"
+        ),
+        ..Description::titled("carry", "over")
+    }
+}
+
+pub(super) fn final_backup() -> Description {
+    Description {
+        summary: "back up the data that the stopped members have left".to_owned(),
+        headline: "back up the data that the stopped members have left, up to their last write".to_owned(),
+        ..Description::titled("final", "backup")
+    }
+}
+
 pub(super) fn replace_data(action: &ReplaceAction) -> Description {
     let ReplaceAction { member, from, to, .. } = action;
     Description {
