@@ -34,6 +34,10 @@ pub enum LogError {
     NoTimes { from: Timestamp, to: Timestamp, revision: Revision },
     #[error("a segment of the change log is missing or damaged after revision {after}")]
     Hole { after: Revision },
+    #[error(
+        "backup {backup} has the newest v2 keys, but only the change log has the v3 keys up to revision {revision}"
+    )]
+    LacksV2Keys { backup: String, revision: Revision },
     #[error("{path}: {flaw}")]
     Segment { path: PathBuf, flaw: Flaw, after: Revision },
     #[error("the replayed data has HashKV {replayed:08x} at revision {revision}, but the cluster had {recorded:08x}")]
@@ -123,6 +127,9 @@ impl Hinted for LogError {
                 fix!(
                     "pass the private key with -age-key=FILE, or set QUORATE_AGE_IDENTITY_FILE or QUORATE_AGE_IDENTITY"
                 )
+            }
+            Self::LacksV2Keys { backup, .. } => {
+                fix!("name {backup} to keep the v2 keys, or use -to-time=latest to do without them")
             }
             Self::Hole { after } | Self::Segment { after, .. } => {
                 fix!("use -to-revision={after}, which is the last revision before it, or restore a later backup")

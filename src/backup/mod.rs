@@ -32,6 +32,7 @@ mod taking;
 mod tests;
 
 pub use error::BackupError;
+pub(crate) use formats::directory::PartDir;
 pub use formats::directory::remove_orphan;
 pub(crate) use formats::identities::Identities;
 pub use formats::listing::find;

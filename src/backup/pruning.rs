@@ -111,7 +111,11 @@ fn can_replace(kept: &Manifest, removed: &Manifest) -> bool {
     let key_counts = removed.all_keys().zip(kept.all_keys());
     let follows_deletion = key_counts.is_some_and(|(had, has)| undo_points::is_mass_deletion(had, has));
     let follows_loss = kept.follows_loss() && !removed.follows_loss();
-    kept.cluster_id == removed.cluster_id && !kept.precedes_restore && !follows_deletion && !follows_loss
+    kept.cluster_id == removed.cluster_id
+        && !kept.precedes_restore
+        && !kept.is_contradicted()
+        && !follows_deletion
+        && !follows_loss
 }
 
 /// Returns the reason for keeping a doubtful backup, in the form that [`Pruning`] has.

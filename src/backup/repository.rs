@@ -26,6 +26,7 @@ use super::taking::v3_compare::LiveMember;
 use super::taking::witnesses::MemberHashes;
 use crate::backup::taking::stopped::{self, StoppedRequest};
 use crate::crypto::SigningKey;
+use crate::facts::identity::Disagreement;
 use crate::facts::identity::IdentityRecord;
 use crate::facts::origin::Doubts;
 use crate::facts::setup::ClusterSetup;
@@ -50,6 +51,10 @@ pub(crate) struct PendingBackup {
 }
 
 impl PendingBackup {
+    pub fn disagreement(&self) -> Option<&Disagreement> {
+        self.hidden.manifest.disagreement.as_ref()
+    }
+
     /// Returns what its verification has found in the snapshots of the members, if it has compared any.
     pub fn hashes(&self) -> &MemberHashes {
         &self.hidden.hashes
@@ -342,6 +347,12 @@ impl Repository {
     /// Makes every later listing show the backup as broken, until its files are written again.
     pub fn mark_damaged(&self, backup: &StoredBackup) -> Result<(), BackupError> {
         Ok(self.folder(backup).write(damage::MARKER, b"\n".to_vec())?)
+    }
+
+    /// Returns what a broken backup's manifest records, if that can still be read.
+    pub fn of_broken(&self, id: &str, recorded: impl FnOnce() -> Option<Manifest>) -> Option<StoredBackup> {
+        let manifest = folder::manifest(&*self.root, id).or_else(recorded).filter(|manifest| manifest.id == id)?;
+        Some(StoredBackup { path: self.root.path().join(id), manifest })
     }
 
     /// Whether a broken backup is taken to be of this cluster. Without a manifest, only a folder in a bucket shows the name.

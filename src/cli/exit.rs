@@ -41,7 +41,7 @@ pub enum Exit {
     Error,
     /// `plan -detailed-exitcode` found changes.
     Changes,
-    /// `drift` or `status` found drift or a health problem, or a rehearsal failed.
+    /// `drift` or `status` found drift or a health problem, a rehearsal failed, or `backup` found that members differ.
     Found,
     /// `fmt -check` found an unformatted file.
     Unformatted,

@@ -52,6 +52,7 @@ pub(super) fn backup_summary(kept: &StoredBackup) -> BackupSummary {
         revision: manifest.v3.as_ref().map(|v3| v3.revision),
         size: manifest.size(),
         checks: manifest.checks.iter().map(ToString::to_string).collect(),
+        disagreement: manifest.disagreement.clone(),
         dir: kept.path.display().to_string(),
     }
 }

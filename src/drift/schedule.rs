@@ -43,6 +43,8 @@ mod tests {
             record: None,
             is_scheduled: true,
             raft_index: Default::default(),
+            precedes_restore: false,
+            flaw: None,
             interval: None,
             is_moment: false,
         }

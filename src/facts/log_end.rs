@@ -1,6 +1,6 @@
 //! How far the raft log of a member that cannot be asked has got.
 
-use crate::units::{ClusterId, MemberId, RaftIndex, Revision};
+use crate::units::{ClusterId, MemberId, RaftIndex};
 
 /// Whose log a WAL is, and how far it has got.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -10,13 +10,6 @@ pub(crate) struct LogEnd {
     /// The last entry that the WAL records as committed.
     pub commit: RaftIndex,
     pub last: RaftIndex,
-}
-
-/// How much of the raft log a database file contains.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct DatabasePosition {
-    pub applied: RaftIndex,
-    pub revision: Revision,
 }
 
 /// What a directory has that a run has moved aside.

@@ -295,6 +295,8 @@ pub enum Detail {
         size: Bytes,
         revision: Option<Revision>,
         checks: Vec<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        disagreement: Option<crate::facts::identity::Disagreement>,
     },
     DataEqual {
         revision: Revision,

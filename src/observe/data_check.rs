@@ -9,7 +9,6 @@ use tokio::io::{AsyncWrite, AsyncWriteExt as _};
 use super::inventory::{Damage, DataDirFacts};
 use super::wal;
 use crate::etcd::{BoltError, SnapshotDb};
-use crate::facts::log_end::DatabasePosition;
 use crate::host::{Command, Host, HostError};
 use crate::units::{Bytes, MemberId, RaftIndex, Revision};
 
@@ -107,9 +106,8 @@ pub(crate) async fn copy_intact_database(
 }
 
 /// Returns how far a member's database has got, if it can be copied to the directory `scratch` and read.
-pub(crate) async fn database_position(host: &Host, data: &DataDirFacts, scratch: &Path) -> Option<DatabasePosition> {
+pub(crate) async fn database_revision(host: &Host, data: &DataDirFacts, scratch: &Path) -> Option<Revision> {
     let copy = copy_database(host, &data.path, scratch).await.ok()??;
-    let read =
-        |db: &SnapshotDb| Ok(DatabasePosition { applied: db.applied_index()?, revision: db.revisions()?.current });
+    let read = |db: &SnapshotDb| Ok(db.revisions()?.current);
     SnapshotDb::read(copy.path(), read).await.ok()
 }

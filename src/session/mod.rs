@@ -24,11 +24,12 @@ pub(crate) use commands::backup::{BackupFor, take_backup};
 pub use commands::clean::{Cleaning, Place};
 pub(crate) use commands::export::{Exported, export};
 pub(crate) use commands::import::{Imported, NamedSet, import_any, import_stateful_set};
+pub(crate) use commands::latest::{LATEST, find_latest};
 pub(crate) use commands::migrate::Migrated;
 pub(crate) use commands::reboot::{RebootScope, plan_reboot};
 pub(crate) use commands::restore::{RestoreRequest, restore_cluster};
 pub(crate) use commands::rollback::{RollbackPlanned, plan_rollback};
-pub(crate) use commands::sources::{LATEST, RestoreOrigin, latest_backup};
+pub(crate) use commands::sources::RestoreOrigin;
 pub use commands::stored_ids::StoredIds;
 pub(crate) use commands::{
     change_log, clean, copy, destroy, doctor, drift, fleet, follow, maintain, missing_parts, prepare_stop, recover,

@@ -9,6 +9,7 @@ use crate::backup::{Assembled, BackupFile, Examined, ExaminedV3, Packed, Progres
 
 use crate::etcd::EtcdError;
 use crate::execute::ExecuteError;
+use crate::execute::interfaces::environment::SurvivorMoment;
 use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, VerifiedBackup};
 use crate::execute::interfaces::environment::{
     EditedData, ExpectedKeys, OlderData, SurvivorEditError, Turn, WholeBackup,
@@ -127,8 +128,14 @@ impl Backups for SimBackups<'_> {
         bridge.with(|active| active.store_backup(no, action, taken))?;
         bridge.instruction().await;
         let revision = Some(Revision(taken.revision));
-        let detail =
-            Detail::Backup { id: run.to_owned(), dir: String::new(), size: DATA_SIZE, revision, checks: Vec::new() };
+        let detail = Detail::Backup {
+            id: run.to_owned(),
+            dir: String::new(),
+            size: DATA_SIZE,
+            revision,
+            checks: Vec::new(),
+            disagreement: None,
+        };
         Ok(StoredBackup {
             dir: PathBuf::new(),
             _plain: None,
@@ -249,7 +256,12 @@ impl OlderData for SimBackups<'_> {
         keys.map(ExpectedKeys::All).ok_or(ExecuteError::NoDraft)
     }
 
-    async fn edit_survivor(&self, turn: &Turn<'_>, _: Option<u64>) -> Result<EditedData, SurvivorEditError> {
+    async fn edit_survivor(
+        &self,
+        turn: &Turn<'_>,
+        _: Option<u64>,
+        _: SurvivorMoment,
+    ) -> Result<EditedData, SurvivorEditError> {
         self.work().await;
         Ok(self.edited(turn.plan))
     }

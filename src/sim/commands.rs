@@ -69,7 +69,11 @@ impl Sim {
                 match &need {
                     Need::Proof(name, proof) => drop(gathered.verdicts.insert(name.clone(), self.prove(name, proof))),
                     Need::PastChanges(_) => gathered.past.runs.extend(self.past.last(&self.scenario.cluster.name)),
-                    Need::Release(..) | Need::Lookup(_) | Need::Target(..) | Need::DatabasePosition(_) => {}
+                    Need::Release(..)
+                    | Need::Lookup(_)
+                    | Need::Target(..)
+                    | Need::DatabaseRevision(_)
+                    | Need::StoredData(_) => {}
                 }
                 gathered.met.push(need);
             }

@@ -90,6 +90,12 @@ impl Board {
                 metrics.damaged = Some(*damaged as u64);
                 return false;
             }
+            // Another attempt would find the same, so the next one keeps to the schedule.
+            ServiceEvent::BackedUp { backup } if backup.disagreement.is_some() => {
+                metrics.newest = Some((now, backup.size));
+                *failed_at = None;
+                metrics.failures += 1;
+            }
             ServiceEvent::BackedUp { backup } => {
                 metrics.newest = Some((now, backup.size));
                 *failed_at = None;

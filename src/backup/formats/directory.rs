@@ -17,7 +17,7 @@ const PART: &str = "part";
 
 /// A backup directory in progress. It is removed on drop unless it was kept.
 #[derive(Debug)]
-pub(in crate::backup) struct PartDir {
+pub(crate) struct PartDir {
     path: PathBuf,
     destination: PathBuf,
     /// Shows that it is in use to a controller in another PID namespace.
@@ -51,12 +51,12 @@ impl PartDir {
     }
 
     /// Creates a directory that is never kept.
-    pub(in crate::backup) fn temporary(dir: &Path) -> Result<Self, BackupError> {
+    pub(crate) fn temporary(dir: &Path) -> Result<Self, BackupError> {
         static COUNT: AtomicU64 = AtomicU64::new(0);
         Self::create(dir, &format!("plain-{}", COUNT.fetch_add(1, Ordering::Relaxed)))
     }
 
-    pub(in crate::backup) fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 

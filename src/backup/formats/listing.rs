@@ -10,7 +10,7 @@ use crate::backup::error::BackupError;
 use crate::store::{Stamp, bounded, if_exists};
 
 impl Listing {
-    pub(in crate::backup) fn sort(&mut self) {
+    pub(crate) fn sort(&mut self) {
         order::sort(&mut self.complete);
     }
 }

@@ -11,6 +11,7 @@ use super::limits::{MAX_DATA_SIZE, MAX_RECORD_SIZE, MAX_SETUP_SIZE};
 use super::setup_files::SetupFiles;
 use crate::backup::error::BackupError;
 use crate::etcd::{KeyDigest, snapshot};
+use crate::facts::identity::Disagreement;
 use crate::facts::identity::IdentityRecord;
 use crate::spec::model::Verify;
 use crate::store::{Stamp, bounded, if_exists};
@@ -35,7 +36,7 @@ const MAX_CHECKSUM_FILE_SIZE: u64 = 200;
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Manifest {
     pub format: u32,
-    /// The name of its directory. It is the ID of the run that took it, with `-after` for the run's second backup.
+    /// The name of its directory. It is the ID of the run that took it, with `-after` or `-final` for the run's second backup.
     pub id: String,
     /// The cluster's name in the spec.
     pub cluster: ClusterName,
@@ -74,6 +75,9 @@ pub struct Manifest {
     pub v3: Option<V3Content>,
     pub v2: Option<V2Content>,
     pub checks: Vec<Check>,
+    /// Set if members had other data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disagreement: Option<Disagreement>,
     /// Set if the files are encrypted. `v3` and `v2` then describe the plaintext.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encryption: Option<Encryption>,
@@ -514,6 +518,7 @@ pub(in crate::backup) mod tests {
             v3: None,
             v2: None,
             checks: vec![Check { what: "hash".to_owned(), result: "as sent".to_owned() }],
+            disagreement: None,
             encryption: None,
             setup: None,
             compression: None,

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 
 use super::manifest::{Manifest, StoredBackup};
 use crate::erased::Order as _;
-use crate::units::{BranchId, ClusterId, ClusterIdentity, RaftIndex, Revision, Timestamp};
+use crate::facts::identity::DataPosition;
+use crate::units::{BranchId, ClusterId, ClusterIdentity, Timestamp};
 
 /// A period of a cluster's life in which its revision does not go back. A later one sorts after an earlier one, because a
 /// branch and a history each begin after the previous one, whatever the clock shows.
@@ -39,9 +40,8 @@ impl Manifest {
         Some((self.cluster_identity()?, era, self.cluster_id))
     }
 
-    /// Changes of v2 keys, users and leases raise only the raft index.
-    fn data_position(&self) -> (Option<Revision>, RaftIndex) {
-        (self.v3.as_ref().map(|v3| v3.revision), self.raft_index)
+    pub(crate) fn data_position(&self) -> DataPosition {
+        DataPosition { revision: self.v3.as_ref().map(|v3| v3.revision), raft_index: self.raft_index }
     }
 
     /// Whether more than its date shows that it has later data than another backup.

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::manifest::StoredBackup;
+use crate::facts::identity::newest_sound;
 use crate::facts::identity::{IdentityRecord, KnownBackup};
 use crate::spec::model::Retention;
 use crate::units::Timestamp;
@@ -46,7 +47,7 @@ pub(crate) fn ahead(record: &IdentityRecord, backups: &[StoredBackup]) -> Option
     let observed = record.position.as_ref().and_then(|position| position.revision);
     known.iter().rev().for_each(|backup| record.merge_backup(backup));
     let recorded = record.position.as_ref().and_then(|position| position.revision);
-    let best = record.best_backup(known.iter())?.id.clone();
+    let best = newest_sound(Some(&record), &known)?.id.clone();
     match record.loss {
         Some(_) => Some(Ahead::OfLoss(best)),
         None => (observed.is_some() && recorded > observed).then_some(Ahead::OfLastObservation(best)),

@@ -1,6 +1,7 @@
 //! Which backups in a store are a cluster's own. Several clusters may have its name.
 
 use super::manifest::{Listing, Manifest, StoredBackup};
+use crate::facts::identity::BackupFlaw;
 use crate::facts::identity::{IdentityRecord, KnownBackup, Ownership};
 use crate::spec::model::BackupPolicy;
 use crate::units::{BranchId, ClusterName};
@@ -64,7 +65,13 @@ impl Manifest {
             is_scheduled: self.is_scheduled(),
             interval: self.interval,
             is_moment: false,
+            precedes_restore: self.precedes_restore,
+            flaw: self.is_contradicted().then_some(BackupFlaw::Contradicted),
         }
+    }
+
+    pub(crate) fn is_contradicted(&self) -> bool {
+        self.disagreement.as_ref().is_some_and(|disagreement| !disagreement.has_majority)
     }
 
     /// Whether it was taken after a loss of data that had not been accepted.

@@ -47,8 +47,12 @@ pub fn decide_pruning(
     let mut pruning = Pruning::default();
     let dates = aging_dates(&backups);
     for (backup, date) in backups.into_iter().zip(dates).rev() {
-        // It may have just the data that the user wanted to be rid of, so it takes the place of no other.
-        if backup.manifest.precedes_restore {
+        if backup.manifest.is_contradicted() && !newer.contains_key(&backup.manifest.cluster_id) {
+            pruning.keep.push((backup, "another member contradicts it, and no newer one is good".to_owned()));
+            continue;
+        }
+        // It may have wrong data, or just what the user wanted to be rid of, so it takes the place of no other.
+        if backup.manifest.precedes_restore || backup.manifest.is_contradicted() {
             match needed.get(&backup.manifest.id) {
                 Some(why) => pruning.keep.push((backup, why.clone())),
                 None => pruning.remove.push(backup),

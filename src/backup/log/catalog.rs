@@ -192,12 +192,6 @@ impl Catalog {
         later.filter_map(|(_, timeline)| timeline.start()).min()
     }
 
-    /// Returns each base with the end of its timeline.
-    pub fn bases_with_ends(&self) -> impl Iterator<Item = (&Base, Extent)> {
-        let ends = self.timelines.values().filter_map(|timeline| Some((timeline, timeline.end()?)));
-        ends.flat_map(|(timeline, end)| timeline.bases.iter().map(move |base| (base, end)))
-    }
-
     /// Returns the marked bases, whether or not their backups exist.
     pub fn bases(&self) -> impl Iterator<Item = (TimelineId, &Base)> {
         self.timelines.iter().flat_map(|(id, timeline)| timeline.bases.iter().map(|base| (*id, base)))

@@ -160,6 +160,20 @@ impl ChangeLog {
         .await
     }
 
+    /// Returns the last revision that is known to be from before the time of `route`. Unlike a replay, that needs no decryption key,
+    /// and may be earlier by the time between two blocks.
+    pub fn revision_before(&self, route: &Route, time: Timestamp) -> Result<Revision, BackupError> {
+        let mut revision = route.base.revision;
+        self.read(route.timeline, revision, |block| {
+            if block.extent().until > time {
+                return Ok(ControlFlow::Break(()));
+            }
+            revision = revision.max(block.extent().last);
+            Ok(ControlFlow::Continue(()))
+        })?;
+        Ok(revision)
+    }
+
     fn check_segments(&self, route: &Route) -> Result<LogCheck, BackupError> {
         let mut last = route.base.revision;
         let is_reached = |last| matches!(route.target, Target::Revision(wanted) if last >= wanted);

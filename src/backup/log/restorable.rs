@@ -10,6 +10,7 @@ use super::catalog::{Base, Catalog, Extent, TimelineId};
 use super::change_log::ChangeLog;
 use crate::backup::error::BackupError;
 use crate::backup::log_error::LogError;
+use crate::facts::identity::KnownBackup;
 use crate::facts::log_damage::{DamagedPart, LogDamage, LostPeriod};
 use crate::units::{Revision, Timestamp};
 
@@ -30,11 +31,6 @@ pub(crate) struct Range {
 }
 
 impl Range {
-    fn route(&self, is_early_enough: impl Fn(&Base) -> bool, target: Target) -> Option<Route> {
-        let base = self.bases.iter().rfind(|base| is_early_enough(base))?.clone();
-        Some(Route { timeline: self.timeline, base, target })
-    }
-
     fn hole(&self) -> Option<LogError> {
         self.ends_at_hole.then_some(LogError::Hole { after: self.last })
     }
@@ -76,6 +72,10 @@ pub(crate) struct Restorable {
     usable: BTreeSet<String>,
     /// The IDs of the cluster's backups that exist, but cannot be used.
     broken: BTreeSet<String>,
+    /// The IDs of the usable ones that another member has contradicted.
+    contradicted: BTreeSet<String>,
+    /// See [`Catalog::unmarked_bases`].
+    unmarked: Vec<(TimelineId, Base)>,
     keep_log: Duration,
 }
 
@@ -96,8 +96,15 @@ impl ChangeLog {
             catalog.bases().any(|(_, base)| base.backup == *id) || self.backups.is_of_cluster(id, &self.scope)
         };
         let broken = listing.broken.into_iter().map(|backup| backup.id).filter(is_own).collect();
-        let usable = listing.complete.into_iter().map(|backup| backup.manifest.id).collect();
-        Ok(Restorable { broken, keep_log: self.retention.keep_log.duration(), ..Restorable::new(catalog, usable) })
+        let known: Vec<KnownBackup> = listing.complete.iter().map(|backup| backup.manifest.known()).collect();
+        let usable = known.iter().map(|backup| backup.id.clone()).collect();
+        Ok(Restorable {
+            broken,
+            contradicted: known.iter().filter(|backup| backup.flaw.is_some()).map(|backup| backup.id.clone()).collect(),
+            unmarked: catalog.unmarked_bases(&known),
+            keep_log: self.retention.keep_log.duration(),
+            ..Restorable::new(catalog, usable)
+        })
     }
 }
 
@@ -183,7 +190,7 @@ impl Restorable {
     /// A restore can bring a revision number back into use. It then means the newest one.
     pub fn route(&self, target: Target) -> Result<Route, LogError> {
         match target {
-            Target::Latest => self.route_to_latest(),
+            Target::Latest => self.route_to_end(self.catalog.bases().last().ok_or(LogError::NoLog)?.0),
             Target::Revision(wanted) => self.route_to_revision(wanted),
             Target::Time(wanted) => self.route_to_time(wanted),
         }
@@ -203,18 +210,36 @@ impl Restorable {
         }
     }
 
-    fn route_to_latest(&self) -> Result<Route, LogError> {
-        let reached = self.ranges.last().map(|range| (range.timeline, range.last));
-        if let Some((timeline, base)) = self.lost_bases().last()
-            && reached < Some((timeline, base.revision))
+    /// A contradicted base is used only if there is no other.
+    fn route_in(&self, range: &Range, is_early_enough: impl Fn(&Base) -> bool, target: Target) -> Option<Route> {
+        let bases = range.bases.iter().filter(|base| is_early_enough(base));
+        let base = bases.max_by_key(|base| !self.contradicted.contains(&base.backup))?.clone();
+        Some(Route { timeline: range.timeline, base, target })
+    }
+
+    /// Fails unless all that the timeline has recorded can be restored.
+    pub fn route_to_end(&self, timeline: TimelineId) -> Result<Route, LogError> {
+        let newest = self.ranges.iter().rfind(|range| range.timeline == timeline);
+        if let Some((_, base)) = self.lost_bases().filter(|(own, _)| *own == timeline).last()
+            && newest.is_none_or(|range| range.last < base.revision)
         {
             return Err(LogError::BaseMissing(base.backup.clone()));
         }
-        let newest = self.ranges.last().ok_or(LogError::NoLog)?;
+        let newest = newest.ok_or(LogError::NoLog)?;
         match newest.hole() {
             Some(hole) => Err(hole),
-            None => newest.route(|_| true, Target::Revision(newest.last)).ok_or(LogError::NoLog),
+            None => self.route_in(newest, |_| true, Target::Revision(newest.last)).ok_or(LogError::NoLog),
         }
+    }
+
+    /// Fails if the log has recorded writes after `newest` that no base leads to.
+    pub fn check_nothing_follows(&self, newest: &KnownBackup) -> Result<(), LogError> {
+        let Some((timeline, _)) = self.catalog.bases().last() else { return Ok(()) };
+        let is_later = |end: Extent| match timeline.cluster_id == newest.cluster_id {
+            true => Some(end.last) > newest.revision && end.until >= newest.taken_at,
+            false => end.until > newest.taken_at,
+        };
+        if self.recorded_end(timeline).is_some_and(is_later) { self.route_to_end(timeline).map(drop) } else { Ok(()) }
     }
 
     fn route_to_revision(&self, wanted: Revision) -> Result<Route, LogError> {
@@ -222,8 +247,8 @@ impl Restorable {
             let mut own = self.ranges.iter().filter(|range| range.timeline == *id);
             let range = own.rfind(|range| range.bases[0].revision <= wanted);
             let covering = range.filter(|range| wanted <= range.last);
-            if let Some(route) =
-                covering.and_then(|range| range.route(|base| base.revision <= wanted, Target::Revision(wanted)))
+            if let Some(route) = covering
+                .and_then(|range| self.route_in(range, |base| base.revision <= wanted, Target::Revision(wanted)))
             {
                 return Ok(route);
             }
@@ -243,7 +268,9 @@ impl Restorable {
     fn route_to_time(&self, wanted: Timestamp) -> Result<Route, LogError> {
         let range = self.ranges.iter().rfind(|range| range.bases[0].at <= wanted);
         let covering = range.filter(|range| wanted <= range.until);
-        if let Some(route) = covering.and_then(|range| range.route(|base| base.at <= wanted, Target::Time(wanted))) {
+        if let Some(route) =
+            covering.and_then(|range| self.route_in(range, |base| base.at <= wanted, Target::Time(wanted)))
+        {
             self.check_clock(route.timeline, wanted)?;
             return Ok(route);
         }
@@ -276,7 +303,8 @@ impl Restorable {
     }
 
     pub fn route_from(&self, backup: &str, target: Target) -> Result<Route, LogError> {
-        match self.catalog.bases().find(|(_, base)| base.backup == backup) {
+        let unmarked = self.unmarked.iter().map(|(timeline, base)| (*timeline, base));
+        match self.catalog.bases().chain(unmarked).find(|(_, base)| base.backup == backup) {
             Some((timeline, base)) if self.usable.contains(backup) => {
                 Ok(Route { timeline, base: base.clone(), target })
             }

@@ -53,6 +53,8 @@ fn backup_of(base: &Base) -> KnownBackup {
         record: None,
         is_scheduled: true,
         raft_index: Default::default(),
+        precedes_restore: false,
+        flaw: None,
         interval: None,
         is_moment: false,
     }

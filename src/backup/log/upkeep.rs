@@ -82,9 +82,10 @@ impl ChangeLog {
         Ok(needed.map(|(_, base)| base.backup.clone()).collect())
     }
 
-    /// Nothing expires after a loss of data until that is accepted, because the log may have the last writes before it.
+    /// Nothing expires after a loss of data until that is accepted, because the log may have the last writes before it. Nor
+    /// does it while the newest backup is contradicted.
     pub(super) fn expired_keys(&self, catalog: &Catalog, backups: &[StoredBackup], now: Timestamp) -> Vec<String> {
-        if backups.last().is_some_and(|newest| newest.manifest.follows_loss()) {
+        if backups.last().is_some_and(|newest| newest.manifest.follows_loss() || newest.manifest.is_contradicted()) {
             return Vec::new();
         }
         let known: Vec<KnownBackup> = backups.iter().map(|backup| backup.manifest.known()).collect();

@@ -17,6 +17,7 @@ use crate::backup::taking::test_restore::{Start, TestRestore};
 use crate::backup::taking::v3::TRAILER_SIZE;
 use crate::erased::tasks;
 use crate::etcd::{BoltError, StoredCluster};
+use crate::units::Revision;
 use crate::units::{Bytes, Hasher};
 
 /// Copies the database of the backup's snapshot to `scratch`. It is verified on the way, because the file may not be Quorate's own, and
@@ -62,13 +63,13 @@ pub(crate) struct DataFiles<'a> {
     pub wal: (String, Vec<u8>),
 }
 
-/// Starts the release on these files, until it serves. `edit` gets the copy of the database first.
+/// Starts the release on these files, and returns the revision at which it serves. `edit` gets the copy of the database first.
 pub(crate) async fn test_start(
     files: DataFiles<'_>,
     edit: impl FnOnce(&File) -> Result<(), BoltError> + Send + 'static,
     tools: &Tools<'_>,
     scratch: &Path,
-) -> Result<(), BackupError> {
+) -> Result<Revision, BackupError> {
     let release = Release::find(tools).await?;
     let work_dir = PartDir::temporary(scratch)?;
     let data_dir = work_dir.path().join("v3");
@@ -86,6 +87,8 @@ pub(crate) async fn test_start(
     });
     let copied = copied.await.map_err(|error| BoltError::Io(io::Error::other(error))).flatten();
     let size = copied.map_err(|error| rebuilt::error(&data_dir, error))?;
-    TestRestore::start(&release, &data_dir, size, Start::Plain).await?.stop().await;
-    Ok(())
+    let copy = TestRestore::start(&release, &data_dir, size, Start::Plain).await?;
+    let status = copy.client.status().await;
+    copy.stop().await;
+    Ok(status.map_err(BackupError::from_restored_copy)?.revision)
 }

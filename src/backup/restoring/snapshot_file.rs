@@ -93,6 +93,7 @@ async fn describe(path: &Path, snapshot: BackupFile, sha256: Sha256, origin: Ori
     let cluster_version = minor.map(|minor| Version::new(minor.major(), minor.number(), 0));
     let version = cluster_version.clone().unwrap_or(Version::new(0, 0, 0));
     let manifest = Manifest {
+        disagreement: None,
         format: Manifest::FORMAT,
         id: format!("snapshot-{}", hex::encode(&sha256.0[..8])),
         // The constant is a valid name.

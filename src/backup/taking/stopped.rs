@@ -118,6 +118,7 @@ pub(in crate::backup) async fn take_hidden(
         v3: written.map(|written| written.content),
         v2,
         checks,
+        disagreement: None,
         encryption: None,
         setup,
         compression: None,

@@ -19,6 +19,7 @@ use crate::backup::stores::arriving::Arrival;
 use crate::backup::stores::signed;
 use crate::crypto::SigningKey;
 use crate::etcd::{SnapshotDb, VersionAnswer};
+use crate::facts::identity::Disagreement;
 use crate::facts::identity::IdentityRecord;
 use crate::facts::setup::ClusterSetup;
 use crate::spec::model::Verify;
@@ -59,6 +60,7 @@ struct Parts {
     checks: Vec<Check>,
     users: SnapshotUsers,
     hashes: MemberHashes,
+    disagreement: Option<Disagreement>,
 }
 
 /// The programs whose keys are in a snapshot, as far as they need more than the snapshot.
@@ -94,7 +96,7 @@ struct Attempt<'a> {
 /// A verified backup that no listing shows yet. Dropping it removes it.
 pub(in crate::backup) struct HiddenBackup {
     pub(super) part: PartDir,
-    pub(super) manifest: Manifest,
+    pub manifest: Manifest,
     pub hashes: MemberHashes,
 }
 
@@ -151,6 +153,7 @@ pub(in crate::backup) async fn take_hidden(
         v3: parts.v3,
         v2: parts.v2,
         checks: parts.checks,
+        disagreement: parts.disagreement,
         encryption: None,
         setup,
         compression: None,
@@ -238,6 +241,7 @@ async fn test_restore(
         parts.v3 = Some(tested.content);
         parts.checks.extend(tested.checks);
         parts.hashes = tested.hashes;
+        parts.disagreement = tested.disagreement;
     }
     if let Some(pulled) = pulled {
         let snapshot_size = saved.map(|(_, saved)| saved.content().size);

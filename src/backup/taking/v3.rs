@@ -11,15 +11,18 @@ use super::receive::{Received, receive};
 use super::request::{Progress, Request, V3Compare, V3Part};
 use super::test_restore::{Start, TestRestore};
 use super::v3_compare::{LiveMember, LiveSummary, ReadPlan, Verified};
+use super::witnesses::Verdicts;
 use super::witnesses::{self, EarlySnapshots, MemberHashes, hash_witnesses};
 use crate::backup::error::BackupError;
 use crate::backup::formats::checksum::Checksum;
 use crate::backup::formats::directory;
 use crate::backup::formats::manifest::{Check, SNAPSHOT, V3Content};
 use crate::backup::stores::arriving::Arrival;
+use crate::erased::join_all;
 use crate::erased::tasks;
 use crate::etcd::snapshot::SnapshotFacts;
 use crate::etcd::{Client, KeysHash, SnapshotDb};
+use crate::facts::identity::Disagreement;
 use crate::units::{Bytes, Hinted, RaftIndex, Revision};
 
 /// The size of the digest at the end of a snapshot, which is not part of the database.
@@ -115,10 +118,11 @@ pub(in crate::backup) struct Tested {
     pub checks: Vec<Check>,
     /// Empty unless snapshots were compared. It includes the source.
     pub hashes: MemberHashes,
+    pub disagreement: Option<Disagreement>,
 }
 
-/// Restores the snapshot, starts it, and compares it with `witnesses`, or with the member that it was taken from. Only a
-/// comparison of snapshots uses more than the first of them. If they do not confirm it, `reserve` votes too.
+/// Restores the snapshot, starts it, and compares it with `witnesses`, or with the member that it was taken from.
+/// If they do not confirm it, `reserve` votes too.
 pub(in crate::backup) async fn verify_by_restore(
     request: &Request<'_>,
     part: V3Part,
@@ -148,8 +152,7 @@ pub(in crate::backup) async fn verify_by_restore(
         (request.progress)(Progress::Comparing { within });
         Ok::<_, BackupError>(copy)
     };
-    let follower = witnesses.first().copied();
-    let summarize = async || follower.unwrap_or(source).summarize(part.compare, &plan).await;
+    let summarize = async || join_all(witnesses.iter().map(|witness| witness.summarize(part.compare, &plan))).await;
     let read_live = async {
         Ok(match part.compare {
             V3Compare::Snapshots => {
@@ -158,6 +161,9 @@ pub(in crate::backup) async fn verify_by_restore(
                 let mut hashes = hash_witnesses(&unread, revision, (dir, size), request.progress).await;
                 hashes.extend(saved.witnessed.clone());
                 (None, hashes)
+            }
+            V3Compare::HashKv | V3Compare::Digest if witnesses.is_empty() => {
+                (Some(vec![source.summarize(part.compare, &plan).await]), MemberHashes::new())
             }
             V3Compare::HashKv | V3Compare::Digest => (Some(summarize().await), MemberHashes::new()),
         })
@@ -180,32 +186,36 @@ pub(in crate::backup) async fn verify_by_restore(
             && let Some(own) = saved.hash(dir).await
             && copy.client.count_keys_at(revision).await.map_err(BackupError::from_restored_copy)? == own.keys
         {
-            if !hashes.is_empty() && hashes.values().all(|hash| *hash != own) {
+            if hashes.values().any(|hash| *hash != own) {
                 vote(&mut hashes, own).await?;
             }
             let checks = witnesses::checks(own, &hashes);
+            let disagreement = witnesses::disagreement(&witnesses::verdicts(own, &hashes));
             hashes.insert(source.name.clone(), own);
-            return Ok((None, checks));
+            return Ok((None, checks, disagreement));
         }
         let live = match live {
             Some(live) => live,
             None => summarize().await,
         };
-        let (Verified { check, keys }, problem) = compare(part, (follower, source), live, &copy.client, &plan).await?;
-        if problem.is_some()
-            && !reserve.is_empty()
-            && let Some(own) = saved.hash(dir).await
-        {
-            vote(&mut MemberHashes::new(), own).await?;
+        let mut compared = compare(part, (witnesses, source), live, &copy.client, &plan).await?;
+        // `HashKV` also covers history, so the keys in the members' snapshots decide where those can be had.
+        let is_in_doubt = compared.verdicts.values().any(|agrees| !agrees)
+            || (compared.verdicts.is_empty() && !witnesses.is_empty() && !reserve.is_empty());
+        if is_in_doubt && let Some(own) = saved.hash(dir).await {
+            let mut votes = MemberHashes::new();
+            vote(&mut votes, own).await?;
+            compared.verdicts.extend(witnesses::verdicts(own, &votes));
         }
-        Ok::<_, BackupError>((keys, problem.into_iter().chain([check]).collect()))
+        compared.problems.push(compared.verified.check);
+        Ok::<_, BackupError>((compared.verified.keys, compared.problems, witnesses::disagreement(&compared.verdicts)))
     };
     let compared = compared.await;
     copy.stop().await;
     let removed = tokio::fs::remove_dir_all(&data_dir).await;
-    let (keys, checks) = compared?;
+    let (keys, checks, disagreement) = compared?;
     removed.map_err(|error| BackupError::file(&data_dir, &error))?;
-    Ok(Tested { content: V3Content { revision, keys, ..saved.content() }, checks, hashes })
+    Ok(Tested { content: V3Content { revision, keys, ..saved.content() }, checks, hashes, disagreement })
 }
 
 /// The copy may be ahead of the snapshot, because its leases expire while it runs.
@@ -220,26 +230,48 @@ async fn check_revision(copy: &Client, snapshot_revision: Revision, saved: &Save
     Ok(())
 }
 
-/// `live` is the follower's summary if there is a follower. A follower that fails or has different data must not fail
-/// the backup. In that case the source decides, and the returned check records why.
+/// A copy that a witness or the source has confirmed.
+struct Compared {
+    verified: Verified,
+    /// One for each witness that has not confirmed it.
+    problems: Vec<Check>,
+    verdicts: Verdicts,
+}
+
+/// `live` has the summary of each witness, or without any perhaps that of the source. A witness that fails or has different data
+/// must not fail the backup. If none confirms it, the source decides.
 async fn compare(
     part: V3Part,
-    (follower, source): (Option<LiveMember<'_>>, LiveMember<'_>),
-    live: Result<LiveSummary, BackupError>,
+    (witnesses, source): (&[LiveMember<'_>], LiveMember<'_>),
+    live: Vec<Result<LiveSummary, BackupError>>,
     copy: &Client,
     plan: &ReadPlan,
-) -> Result<(Verified, Option<Check>), BackupError> {
-    let compared = async { follower.unwrap_or(source).compare(live?, copy, plan).await }.await;
-    let (follower, error) = match (follower, compared) {
-        (Some(follower), Err(error)) => (follower, error),
-        (_, compared) => return Ok((compared?, None)),
+) -> Result<Compared, BackupError> {
+    let mut live = live.into_iter();
+    let mut confirmed = None;
+    let mut problems = Vec::new();
+    let mut verdicts = Verdicts::new();
+    for (witness, summary) in witnesses.iter().zip(&mut live) {
+        match async { witness.compare(summary?, copy, plan).await }.await {
+            Ok(verified) => {
+                verdicts.insert(witness.name.clone(), true);
+                confirmed = Some(verified);
+            }
+            Err(error) => {
+                if matches!(error, BackupError::Differs { .. }) {
+                    verdicts.insert(witness.name.clone(), false);
+                }
+                let what = format!("comparison with follower {}", witness.name);
+                problems.push(Check { what, result: format!("failed: {}", error.problem().observed) });
+            }
+        }
+    }
+    let verified = match (confirmed, live.next()) {
+        (Some(verified), _) => verified,
+        (None, Some(summary)) => source.compare(summary?, copy, plan).await?,
+        (None, None) => source.compare(source.summarize(part.compare, plan).await?, copy, plan).await?,
     };
-    let verified = source.compare(source.summarize(part.compare, plan).await?, copy, plan).await?;
-    let problem = Check {
-        what: format!("comparison with follower {}", follower.name),
-        result: format!("failed, so {} was used: {}", source.name, error.problem().observed),
-    };
-    Ok((verified, Some(problem)))
+    Ok(Compared { verified, problems, verdicts })
 }
 
 /// Copies the database of a saved snapshot, without its trailing digest, to `member/snap/db` in a data directory.

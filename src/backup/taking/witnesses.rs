@@ -9,6 +9,7 @@ use super::v3_compare::LiveMember;
 use crate::backup::formats::manifest::Check;
 use crate::erased::join_all;
 use crate::etcd::{Client, KeysHash, SnapshotDb, SnapshotSpace, hash_replicas};
+use crate::facts::identity::Disagreement;
 use crate::units::{Bytes, MemberName, Revision, listed};
 
 /// The members' keys at one revision, as their own snapshots have them.
@@ -78,6 +79,21 @@ pub(super) async fn hash_witnesses(
 pub(super) fn majority_against(own: KeysHash, witnesses: &MemberHashes) -> Option<&MemberName> {
     let votes = |hash: KeysHash| witnesses.values().filter(|other| **other == hash).count();
     witnesses.iter().find(|(_, hash)| votes(own) == 0 && votes(**hash) > 1).map(|(name, _)| name)
+}
+
+/// Whether each member that could be compared has the backup's data.
+pub(super) type Verdicts = BTreeMap<MemberName, bool>;
+
+pub(super) fn verdicts(own: KeysHash, witnesses: &MemberHashes) -> Verdicts {
+    witnesses.iter().map(|(name, hash)| (name.clone(), *hash == own)).collect()
+}
+
+pub(super) fn disagreement(verdicts: &Verdicts) -> Option<Disagreement> {
+    let members: Vec<MemberName> =
+        verdicts.iter().filter(|(_, agrees)| !**agrees).map(|(name, _)| name.clone()).collect();
+    // The source has the backup's data too.
+    let agreeing = 1 + verdicts.len() - members.len();
+    (!members.is_empty()).then_some(Disagreement { has_majority: agreeing > members.len(), members })
 }
 
 /// Records which members agree with the backup. One that differs does not fail it, because the source may be the right one.

@@ -2,6 +2,7 @@
 
 use clap::Args;
 
+use crate::cli::again;
 use crate::cli::approve::ApprovalRequest;
 use crate::cli::args::RunOptions;
 use crate::cli::command::{Example, SpecCommand, example};
@@ -9,7 +10,11 @@ use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::frontend::plan_and_run;
+use crate::cli::source::TrustOptions;
 use crate::cli::source::parse_bump;
+use crate::plan::commands::recover::{RecoveryRequest, StartFirst};
+use crate::plan::rules::PlanRule;
+use crate::session::Planner;
 use crate::session::recover::plan_recovery;
 use crate::units::MemberName;
 
@@ -22,10 +27,12 @@ pub(in crate::cli) struct RecoverArgs {
     /// Confirm that this member is not serving, although its host cannot be checked. Can be repeated.
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     lost: Vec<MemberName>,
-    /// Raise the revision by N and mark earlier revisions compacted, so that watchers reload. Kubernetes data gets a
-    /// billion, unless N is 0.
+    /// Raise the revision by N and mark earlier revisions compacted, so that watchers reload. It defaults to a
+    /// billion. With 0, the revision may go back.
     #[arg(long, value_name = "N", value_parser = parse_bump)]
     bump_revision: Option<u64>,
+    #[command(flatten)]
+    trust: TrustOptions,
     #[command(flatten)]
     run: RunOptions,
 }
@@ -41,19 +48,26 @@ impl SpecCommand for RecoverArgs {
         let from = self.from.iter().map(|name| format!("-from={name}"));
         let lost = self.lost.iter().map(|name| format!("-lost={name}"));
         let bump = self.bump_revision.map(|bump| format!("-bump-revision={bump}"));
-        let request = ApprovalRequest::new("recover", from.chain(lost).chain(bump), &self.run);
-        let mut moves_back = false;
+        let trust = again::identity_options(&self.trust.key_files()).into_iter().chain(self.trust.option());
+        let request = ApprovalRequest::new("recover", from.chain(lost).chain(bump).chain(trust), &self.run);
+        let wants_start = !context.accepted.contains(&PlanRule::QuorumHasData.into());
+        let start = if wants_start { StartFirst::Due } else { StartFirst::NotWanted };
+        let mut asked =
+            RecoveryRequest { from: self.from.clone(), lost: self.lost.clone(), start, ..Default::default() };
         loop {
+            let mut only_starts = false;
             let exit = plan_and_run(context, &request, async |planner, events| {
-                let from = self.from.clone();
-                let lost = self.lost.clone();
-                let planned = plan_recovery(planner, from, lost, self.bump_revision, moves_back, events).await?;
-                moves_back = planned.plan.moves_back().is_some();
+                let planner = &Planner::new(planner.observer.clone().with_access(self.trust.access()));
+                let planned = plan_recovery(planner, asked.clone(), self.bump_revision, events).await?;
+                asked.has_moved_back = planned.plan.moves_back().is_some();
+                only_starts = !planned.plan.kind.recovers();
                 Ok(planned)
             })?;
-            // The recovery itself is planned once the data is back in place.
-            if !moves_back || self.run.dry_run || exit != Exit::Success {
-                return Ok(exit);
+            // The recovery itself is planned once the data is back in place, or the start has failed.
+            match exit {
+                Exit::Success if asked.has_moved_back && !self.run.dry_run => {}
+                Exit::Error if only_starts => asked.start = StartFirst::Failed,
+                _ => return Ok(exit),
             }
         }
     }

@@ -26,7 +26,9 @@ use crate::units::{BranchId, ClusterName};
 
 /// Restore the cluster from a backup or to a moment, discarding all later writes, or restore only some keys.
 #[derive(Debug, Args)]
-#[command(mut_group("going_back", |group| group.conflicts_with("keys")))]
+#[command(mut_arg("bump_revision", |arg| arg.conflicts_with("keys")))]
+#[command(mut_arg("restore_users", |arg| arg.conflicts_with("keys")))]
+#[command(mut_arg("skip_backup", |arg| arg.conflicts_with("keys")))]
 pub(in crate::cli) struct RestoreArgs {
     #[command(flatten)]
     source: SourceOptions,
@@ -53,7 +55,7 @@ pub(in crate::cli) struct RestoreArgs {
     #[arg(long, value_name = "CLUSTER", requires = "as_copy")]
     copy_of: Option<ClusterName>,
     /// Only install what members have lost, such as a unit or certificates, from the newest backup. No data changes.
-    #[arg(long, group = "source", conflicts_with_all = ["keys", "going_back",  "without_leased_keys", "from_scratch", "as_copy"])]
+    #[arg(long, group = "source", conflicts_with_all = ["keys", "going_back", "without_leased_keys", "from_scratch", "as_copy"])]
     missing_files: bool,
 
     /// The branch to restore, if the cluster has forked and the declared hosts are empty.
@@ -67,7 +69,7 @@ impl SpecCommand for RestoreArgs {
     const EXAMPLES: &[Example] = &[
         example("quorate restore 20260131T101500Z-1f0a", "Restore a backup by its ID from `backup list`."),
         example("quorate restore /mnt/usb/20260131T101500Z-1f0a", "Restore a backup from a directory."),
-        example("quorate restore -to-time=latest", "Restore all that the change log has recorded."),
+        example("quorate restore latest", "Restore the newest data that a backup or the change log has."),
         example(
             "quorate restore -prefix=/app/ -to-time=10m",
             "Create the keys that are missing since ten minutes ago.",
@@ -131,7 +133,8 @@ impl SpecCommand for RestoreArgs {
                 let request = RestoreRequest { source, begin, choices, omits_leased_keys, copy_of };
                 return Ok(Exit::of(&restore_cluster(&change, &request).await?));
             }
-            let request = KeyRequest { source, filter, overwrites: self.overwrite };
+            let request =
+                KeyRequest { source, filter, overwrites: self.overwrite, restores_leases: choices.restores_leases };
             let planned =
                 terminal.show_slow_planning(async |events| plan_key_restore(&planner, &request, events).await).await?;
             Ok(Exit::of(&change.apply_once(planned).await?))

@@ -54,7 +54,9 @@ fn undo_hint(performer: &Performer<'_>, order: &FinalBackup, backup: &WholeBacku
     let WholeBackup { id, lacks_signature, later_writes_on, .. } = backup;
     let data = match order.of {
         LeftData::InPlace { .. } => "the data of the destroyed cluster",
-        LeftData::Replaced { .. } | LeftData::Undone { .. } => "the data that this run has replaced",
+        LeftData::Replaced { .. } | LeftData::Undone { .. } | LeftData::Survivor => {
+            "the data that this run has replaced"
+        }
     };
     let observed = match later_writes_on {
         None => format!("backup {id} has {data}, up to the last write"),

@@ -261,7 +261,19 @@ pub(crate) trait OlderData: Send + Sync {
     async fn expected_keys(&self) -> Result<ExpectedKeys, ExecuteError>;
 
     /// Makes the stopped member of the turn a cluster of one, with the newest data and users that any source has.
-    async fn edit_survivor(&self, turn: &Turn<'_>, bump: Option<u64>) -> Result<EditedData, SurvivorEditError>;
+    async fn edit_survivor(
+        &self,
+        turn: &Turn<'_>,
+        bump: Option<u64>,
+        moment: SurvivorMoment,
+    ) -> Result<EditedData, SurvivorEditError>;
+}
+
+/// When the survivor is edited, relative to its forced start.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SurvivorMoment {
+    BeforeStart,
+    AfterStart,
 }
 
 /// The result of an edit.

@@ -60,5 +60,6 @@ pub(super) fn detail_of(StoredBackup { path, manifest }: &StoredBackup) -> Detai
         size: manifest.size(),
         revision: manifest.v3.as_ref().map(|v3| v3.revision),
         checks: manifest.checks.iter().map(ToString::to_string).collect(),
+        disagreement: manifest.disagreement.clone(),
     }
 }

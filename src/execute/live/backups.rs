@@ -19,6 +19,7 @@ use crate::execute::live::world::{RestoreWorld, World};
 use crate::observe::declared_login;
 use crate::plan::base::layout;
 use crate::plan::model::FinalBackup;
+use crate::plan::model::Kind;
 use crate::plan::model::{BackupAction, FileSource, InstallAction, Plan, RestoreAction};
 use crate::runtime::installation::MemberInstallation;
 use crate::spec::model::Verify;
@@ -78,8 +79,9 @@ impl Backups for World {
                 self.cluster.backup.dir.display()
             )));
         }
-        // Whoever restores may yet want any of the others.
-        let pruned = match plan.kind.restores() {
+        // A user who restores may yet want any of the others, and so may one whose members differ.
+        let pruned = match plan.replacement().is_some() || plan.kind.restores() || taken.manifest.disagreement.is_some()
+        {
             true => Ok(()),
             false => repository
                 .surplus(&self.cluster, &self.backup_scope, &self.needed_backups, Some(&taken.manifest.id))
@@ -166,8 +168,7 @@ async fn take_and_verify(
         Err(ExecuteError::Backup(BackupError::Outvoted { majority, .. })) => Some(majority.clone()),
         _ => None,
     };
-    let hashes = taken.iter().flat_map(|taken| taken.pending.hashes().values());
-    if majority.is_some() || hashes.clone().zip(hashes.skip(1)).any(|(one, other)| one != other) {
+    if majority.is_some() || taken.as_ref().is_ok_and(|taken| taken.pending.disagreement().is_some()) {
         // By that record, the members may still agree.
         let _ = world.state.delete_record(&world.cluster.name, MaintenanceRecord::Comparison);
     }
@@ -260,8 +261,8 @@ fn restore_of<'w>(world: &'w World, wanted: &str) -> Result<&'w RestoreWorld, Ex
     }
 }
 
-/// Returns the voters that a backup is compared with: all others if the plan compares the members next, and otherwise the first
-/// follower that responds.
+/// Returns the voters that a backup is compared with: all others if that is cheap or the plan compares the members next,
+/// and otherwise the first follower that responds.
 async fn witnesses<'w>(
     world: &'w World,
     plan: &Plan,
@@ -273,7 +274,10 @@ async fn witnesses<'w>(
     if action.v3.is_none() || action.verify == Verify::Hash || is_spared {
         return Vec::new();
     }
-    let wants_all = plan.summary.compares_snapshots && plan.compares_after_backup();
+    let wants_all = match plan.summary.compares_snapshots {
+        true => plan.compares_after_backup(),
+        false => plan.kind == Kind::Backup && action.v3.as_ref().is_some_and(|v3| v3.compare_by_hash_kv),
+    };
     // A member may be replaced because its data is wrong.
     let others = world.members.iter().filter(|(name, _)| **name != action.member && plan.keeps(name));
     let mut responses: FuturesUnordered<_> = others

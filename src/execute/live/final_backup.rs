@@ -27,7 +27,8 @@ pub(super) async fn take(
     let repository = Repository::of(&world.cluster.backup);
     let first = repository.find(first_backup_id(turn, order))?;
     let template = first.as_ref().map(|first| &first.manifest);
-    let locations = all_locations(world, &generations(turn, order))?;
+    let mut locations = all_locations(world, &generations(turn, order))?;
+    locations.retain(|(member, _)| order.of != LeftData::Survivor || member == turn.member);
     let found = match template.filter(|first| first.v2.is_some()) {
         Some(first) => with_v2_keys(world, turn, locations, first).await?,
         None => newest_intact(world, turn, locations, taken).await?,
@@ -105,13 +106,13 @@ async fn with_v2_keys<'w>(
 fn first_backup_id<'a>(turn: &Turn<'a>, order: &'a FinalBackup) -> &'a str {
     match &order.of {
         LeftData::Replaced { id } | LeftData::InPlace { first_backup: id } => id.as_deref().unwrap_or(turn.run),
-        LeftData::Undone { .. } => turn.run,
+        LeftData::Undone { .. } | LeftData::Survivor => turn.run,
     }
 }
 
 fn generations(turn: &Turn<'_>, order: &FinalBackup) -> Vec<DataGeneration> {
     match &order.of {
-        LeftData::InPlace { .. } => vec![DataGeneration::InPlace],
+        LeftData::InPlace { .. } | LeftData::Survivor => vec![DataGeneration::InPlace],
         LeftData::Replaced { id } => vec![DataGeneration::Replaced(id.as_deref().unwrap_or(turn.run).to_owned())],
         LeftData::Undone { ids } => {
             ids.iter().cloned().chain([format!("{}.1", turn.run)]).map(DataGeneration::Replaced).collect()

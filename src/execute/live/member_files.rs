@@ -165,7 +165,7 @@ impl<'w> MemberDatabase<'w> {
     /// Copies all of it to the controller. Returns `None` if the host cannot read it.
     pub async fn copy(&self, world: &World, turn: &Turn<'_>) -> Result<Option<NamedTempFile>, ExecuteError> {
         (turn.events)(Event::slow_operation(turn.step, format!("reading the database of {}", self.files.member), None));
-        match data_check::copy_database_file(self.files.host, &self.path(), &world.scratch_dir).await {
+        match data_check::copy_database_file(self.files.host, &self.path(), world.copies_dir()?).await {
             Ok(copy) => Ok(copy),
             Err(ReadError::Host(error)) => Err(RuntimeError::from(error).into()),
             Err(ReadError::Local(error)) => Err(BackupError::file(&world.scratch_dir, &error).into()),

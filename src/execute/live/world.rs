@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use crate::backup::PartDir;
 use crate::backup::{Examined, Opened};
 use crate::erased::CollectMap as _;
 use crate::etcd::Client;
@@ -15,6 +16,7 @@ use crate::knowledge::Knowledge;
 use crate::runtime::{KnownPaths, RuntimeError, Site, layout};
 use crate::spec::model::Cluster;
 use crate::units::{MemberName, Version};
+use std::path::Path;
 
 /// Everything that the driver acts on.
 pub struct World {
@@ -50,6 +52,8 @@ pub struct World {
     /// The members whose unit was already stopped, disabled or masked when the plan was made.
     pub(crate) units_out_of_service: Vec<MemberName>,
     pub(crate) signed_ahead: crate::execute::live::issuing::SignedAhead,
+    /// See [`Self::copies_dir`].
+    pub(crate) copies: std::sync::OnceLock<PartDir>,
     /// The older data that the run edits.
     pub(crate) draft: tokio::sync::Mutex<Option<super::older_data::Draft>>,
     /// A backup or a moment of the change log that is further than the survivor of a recovery.
@@ -84,6 +88,15 @@ pub struct MemberWorld {
 impl World {
     pub fn member(&self, name: &MemberName) -> Result<&MemberWorld, ExecuteError> {
         self.members.get(name).ok_or_else(|| ExecuteError::UnknownMember { member: name.clone() })
+    }
+
+    /// Returns the directory for copies of databases. If the controller is killed, the next run removes it.
+    pub(super) fn copies_dir(&self) -> Result<&Path, ExecuteError> {
+        if let Some(dir) = self.copies.get() {
+            return Ok(dir.path());
+        }
+        let dir = PartDir::temporary(&self.scratch_dir)?;
+        Ok(self.copies.get_or_init(|| dir).path())
     }
 
     pub fn clients(&self) -> BTreeMap<MemberName, Client> {

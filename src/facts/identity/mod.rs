@@ -4,6 +4,7 @@
 mod branches;
 mod lineage;
 mod marker;
+mod newest;
 mod record;
 mod sample;
 
@@ -11,6 +12,8 @@ use std::collections::BTreeSet;
 
 pub(crate) use branches::Branches;
 pub(crate) use marker::{Declaration, HostMarker, MARKER_SUFFIX, RebuildAttempt, RunNote, Topic};
+pub use newest::Disagreement;
+pub(crate) use newest::{BackupFlaw, DataPosition, newest_sound};
 pub(crate) use record::{CopySource, IdentityRecord, KnownBackup, KnownMember, Loss, Ownership, Position};
 pub(crate) use sample::{KeySample, Likeness};
 
@@ -132,7 +135,8 @@ impl Identification {
         matches!(self.identity, IdentityVerdict::Own | IdentityVerdict::Unobserved)
     }
 
-    /// Returns the backups that are the cluster's own or, if it has no known identity, all that have its name.
+    /// Returns the backups that are the cluster's own or, if it has no known identity, all that have its name. They
+    /// may be unsound.
     pub fn own_backups(&self) -> impl DoubleEndedIterator<Item = &KnownBackup> {
         let named = self.named_backups().filter(|backup| !backup.is_moment);
         named.filter(|backup| match &self.record {
@@ -141,26 +145,32 @@ impl Identification {
         })
     }
 
-    /// Returns the backup with the most recent data from before any loss, unless it is unclear which cluster is meant.
-    pub fn best_backup(&self) -> Option<&KnownBackup> {
-        match &self.record {
-            Some(_) if self.branch_basis == BranchBasis::Undecided => None,
-            Some(record) => record.best_backup(self.named_backups()),
-            None => self.best_backup_by_name(),
-        }
+    /// Returns the newest sound data in the store, unless it is unclear which cluster is meant.
+    pub fn latest(&self) -> Option<&KnownBackup> {
+        self.newest_sound_of(self.named_backups())
     }
 
-    fn best_backup_by_name(&self) -> Option<&KnownBackup> {
+    /// Like [`Self::latest`], without the change log.
+    pub fn latest_backup(&self) -> Option<&KnownBackup> {
+        self.newest_sound_of(self.named_backups().filter(|backup| !backup.is_moment))
+    }
+
+    fn newest_sound_of<'b>(&self, named: impl Iterator<Item = &'b KnownBackup>) -> Option<&'b KnownBackup> {
+        match &self.record {
+            Some(_) if self.branch_basis == BranchBasis::Undecided => return None,
+            Some(record) => return newest_sound(Some(record), named),
+            None => {}
+        }
         let branches = match self.stored_clusters()[..] {
             [] => Branches::default(),
             [only] => Branches::gather(only, [], self.backups.as_ref()?.as_ref().ok()?),
             _ => return None,
         };
         if !branches.has_rebuild() {
-            return self.named_backups().rfind(|backup| !backup.follows_loss() && !backup.is_of_namesake_copy());
+            return newest_sound(None, named.filter(|backup| !backup.is_of_namesake_copy()));
         }
         let [only] = branches.open()[..] else { return None };
-        only.best_backup(self.named_backups())
+        newest_sound(Some(only), named)
     }
 
     /// Returns the newest record of each cluster that has backups under the declared name, apart from copies.
@@ -169,9 +179,9 @@ impl Identification {
         IdentityRecord::distinct(records.filter(|record| !record.is_namesake_copy()))
     }
 
-    /// Whether the store was read, and has no backup under the declared name.
+    /// Whether the store was read, and has no backup under the declared name but damaged ones.
     pub fn has_no_backup(&self) -> bool {
-        matches!(&self.backups, Some(Ok(backups)) if backups.is_empty())
+        matches!(&self.backups, Some(Ok(backups)) if backups.iter().all(|backup| backup.flaw == Some(BackupFlaw::Damaged)))
     }
 
     fn named_backups(&self) -> impl DoubleEndedIterator<Item = &KnownBackup> {

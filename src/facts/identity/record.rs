@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::BackupFlaw;
 use super::KeySample;
 use super::lineage::{BranchPoint, Settlement};
 use crate::facts::urls::is_same_place;
@@ -120,6 +121,9 @@ pub(crate) struct KnownBackup {
     pub interval: Option<Span>,
     /// It has to be replayed from the change log.
     pub is_moment: bool,
+    /// A restore took it, of the data that it then replaced.
+    pub precedes_restore: bool,
+    pub flaw: Option<BackupFlaw>,
 }
 
 /// Whose a backup with the cluster's name is.
@@ -351,17 +355,6 @@ impl IdentityRecord {
             Some(record) => record.history_started_at == self.history_started_at && record.loss.is_none(),
             None => Some(backup.taken_at) > self.history_started_at,
         }
-    }
-
-    /// Returns the own backup with the most recent data from before any loss. `backups` are in order of time.
-    pub fn best_backup<'b>(&self, backups: impl Iterator<Item = &'b KnownBackup>) -> Option<&'b KnownBackup> {
-        let intact = backups.filter(|backup| self.ownership(backup) == Ownership::Own && !backup.follows_loss());
-        let recorded_id = self.position.as_ref().map(|position| position.cluster_id);
-        intact.max_by_key(|backup| {
-            let is_current = self.is_in_history(backup) && recorded_id == Some(backup.cluster_id);
-            let revision = if is_current { backup.revision } else { None };
-            (is_current, revision)
-        })
     }
 
     /// Records the member list, and the peer URLs that are no longer in it.

@@ -148,7 +148,7 @@ catalogue! {
         "In the `backup` block, set encrypt_to to the public key that `age-keygen -o key.txt` prints, and keep that file. To \
          store plain backups, set encrypt = false instead.";
     RestorePossible: "restore-possible", drift Warning Undeclared,
-        "A restore of the newest backup would not be refused. What only empty hosts need is advice without `include_keys`. \
+        "The newest backup is sound, and its restore would not be refused. What only empty hosts need is advice without `include_keys`. \
          With `encrypt_to`, missing keys of Kubernetes or a missing token are a finding until `include_keys` is set either way.",
         "An obstacle to a restore is otherwise found on the day on which the cluster is gone.",
         "Remove the obstacle that the finding names.";
@@ -825,11 +825,11 @@ catalogue! {
         "The revision cannot be raised above those that clients have seen.",
         "A watcher that is ahead of the cluster gets neither events nor an error, and a revision that is used twice \
          defeats fencing tokens.",
-        "Restart the clients that watch or cache keys afterwards. -bump-revision=0 also accepts this.";
+        "Restart the clients that watch or cache keys, or are logged in, afterwards. -bump-revision=0 also accepts this.";
     BumpRevisionSupported: "bump-revision-supported", plan Refusal,
-        "-bump-revision needs a v3 snapshot and a version whose restore tool can bump revisions.",
+        "-bump-revision needs data that has v3 keys, and a backup that has no v2 keys.",
         "Without the bump, the revision would decrease, which is what the option is meant to prevent.",
-        "Declare a version that supports it, or restore without -bump-revision and restart clients that watch keys.";
+        "Go on without -bump-revision, and restart the clients that watch keys.";
     RollbackPoints: "rollback-points", plan Refusal,
         harmless "The run takes a verified backup.",
         "Each member should have a rollback point: a copy of its data directory taken just before its upgrade.",
@@ -932,7 +932,7 @@ catalogue! {
         "Any account that can write to the store could replace the data, or have a program run as root.",
         "Make sure that you trust every account that can write to the store. -allow-unsigned also accepts this.";
     BackupBeforeRestore: "backup-before-restore", plan Refusal,
-        "A cluster that has a quorum is backed up before a restore replaces its data.",
+        "A cluster that has a quorum is backed up before a restore or a rollback replaces its data.",
         "The wrong backup may have been chosen, and then this one has the only copy of the later writes.",
         "If the cluster is too damaged to be backed up, add -skip-backup.";
     BackupRebuilds: "backup-rebuilds", plan Refusal,
@@ -1161,32 +1161,31 @@ catalogue! {
         ["Make the hosts reachable. If they are gone for good, name each member with ",
          quorate!("recover", "-lost=NAME"), "."];
     RecoveryLosesWrites: "recovery-loses-writes", plan Warning,
-        harmless "No member that can be read has those writes. Those in the change log are the decision \
-         `log-is-newer`.",
-        "A recovery keeps only the writes that the survivor knows to be committed.",
+        harmless "No member that can be read has those writes, and the survivor gets those that a backup or the change log has.",
+        "A recovery keeps only the writes that the survivor knows to be committed, or that the store has.",
         "The other members may have acknowledged more, and etcd discards the survivor's unconfirmed entries.",
         "If a majority of the members can be started with their data, do that instead.";
     LogIsNewer: "log-is-newer", plan Decision,
-        "A recovery should not lose writes that the change log has.",
-        "The recorder may have stored writes that never reached the survivor.",
-        ["Run ", quorate!("restore", "-to-time=latest"), " instead, or restore those keys afterwards with -prefix."];
+        "The change log or a backup may have writes that the survivor lacks, and cannot be read.",
+        "A recovery gives the survivor the newest data in the store, and without that it loses those writes.",
+        "Make the store readable, or give the decryption key with -age-key.";
     QuorumHasData: "quorum-has-data", plan Decision,
-        "A quorum of members still has its data, so a recovery may be needless.",
-        "Starting those members loses nothing, but a recovery keeps only the writes that one of them has.",
-        ["Run ", quorate!("apply"), " to start them."];
+        "A quorum of members still has its data, but starting them does not help, or -from names a survivor.",
+        "Repairing those members loses nothing, but a recovery keeps only the writes that one of them has.",
+        ["Run ", quorate!("status"), " to see what keeps them from electing a leader."];
     SurvivorNotCopied: "survivor-not-copied", plan Decision,
-        "There is no room for a copy of the survivor's data before its forced start.",
+        "Neither its host nor the backup store can take a copy of the survivor's data before its forced start.",
         "That start rewrites the log of what may be the last copy of the data.",
-        "Free up disk space.";
+        "Free up disk space, or make the store readable.";
     KeysRestorable: "keys-restorable", plan Refusal,
         "A restore of keys needs etcd 3.4 or later, and a source that has at least one of the keys.",
         "Otherwise a mistyped prefix would look like a success.",
         ["Check the prefix, and find the moment before the deletion with ", quorate!("backup", "log"), "."];
     KeysSkipped: "keys-skipped", plan Warning,
         harmless "The keys that the cluster has now stay as they are.",
-        "A restore of keys leaves out those that have changed since, and those whose lease is gone.",
-        "A newer value may be the right one. A key without its lease would never expire.",
-        "Add -overwrite to reset changed keys. A lease's owner has to create its keys again.";
+        "A restore of keys leaves out those that have changed since, and those that have a lease.",
+        "A newer value may be the right one. A leased key may be a lock that its holder has released.",
+        "Add -overwrite to reset changed keys, and -restore-leases for the keys of leases that still exist.";
     ObjectsStay: "objects-stay", plan Refusal,
         harmless "Kubernetes deletes again only what was gone.",
         "Restored Kubernetes objects have no deletionTimestamp, and their namespace exists and is not being deleted.",

@@ -2,6 +2,7 @@
 
 use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, names};
 use crate::erased::Order as _;
+use crate::facts::identity::Identification;
 use crate::facts::inventory::Alarm;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
@@ -95,7 +96,8 @@ fn explain_empty_hosts(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Optio
         CureStep::edit(edit, Some(name), &[("address", *host)], format!("declare {name} at {host}"))
     };
     let back = Cure::of(old_hosts.iter().map(declare).chain([CureStep::command(quorate!("status"))]));
-    let source = backup.map_or("BACKUP", |backup| &backup.id);
+    let source =
+        input.inventory.identity.as_deref().and_then(Identification::latest).map_or("BACKUP", |backup| &backup.id);
     let copy = Cure::of([CureStep::command(quorate!("restore", "-as-copy", source))]);
     let cause = Cause::new(CauseKind::WrongHosts, members)
         .cure(back.when("the old members may still be serving: to move them a few at a time"))

@@ -108,7 +108,7 @@ fn is_found_again(kind: CauseKind) -> bool {
     !(depends_on_moment || is_about_history || needs_lookup)
 }
 
-/// A command that has failed would fail again, unless something changes first. A second call changes only the cures that are new.
+/// A command that has failed would fail again, unless something changes first.
 pub(crate) fn avoid_repetition(cluster: &Cluster, inventory: &Inventory, failed: &FailedCommand, causes: &mut [Cause]) {
     if failed.situation != situation(cluster, inventory, causes) {
         return;

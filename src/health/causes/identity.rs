@@ -92,7 +92,7 @@ pub(super) fn accept(id: ClusterId) -> CureStep {
 
 /// Restores the best backup if one is known, and otherwise lets the user choose.
 pub(super) fn restore(input: &DiagnosisInput<'_>) -> Cure {
-    let backup = input.inventory.identity.as_deref().and_then(Identification::best_backup);
+    let backup = input.inventory.identity.as_deref().and_then(Identification::latest);
     let has_no_backup = input.inventory.identity.as_deref().is_some_and(Identification::has_no_backup);
     let has_database = |view: &MemberView| view.data_dir().is_some_and(|data| data.db_size.is_some() && !data.is_blank);
     match backup {
@@ -154,7 +154,7 @@ pub(super) fn lost_data(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Opti
     let found = input.inventory.identity.as_deref()?;
     let (recorded, loss) = found.loss()?;
     let restore = if !input.cluster.runtime.has_hosts() && !super::pods::is_changeable(input.inventory) {
-        let backup = found.best_backup().map_or("BACKUP", |backup| &backup.id);
+        let backup = found.latest().map_or("BACKUP", |backup| &backup.id);
         let export = CureStep::command(quorate!("backup", "export", "-out=snapshot.db", backup));
         let own_tool =
             CureStep::on_hosts(HostAction::UseOwnTool, [], "restore that file with the tool that runs the cluster");

@@ -15,7 +15,7 @@ mod identity;
 mod member_fault;
 mod member_list;
 mod network;
-mod newer_backup;
+
 mod outage;
 mod pods;
 mod quota;
@@ -32,7 +32,6 @@ pub(crate) use cause::{Cause, CauseKind, Symptom, cause_of};
 pub(crate) use comparison::healthy_profile;
 pub(crate) use cure::{Cure, CureAction, CureStep, RepairCommand};
 pub(crate) use history::{FailedCommand, LeftByRun, RunHistory, avoid_repetition};
-pub(crate) use newer_backup::{FurthestBackup, lead_to_newer_backup, suggest_recovery};
 
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;

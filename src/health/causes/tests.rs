@@ -1,7 +1,6 @@
 //! The cause and the cure of each way in which a cluster breaks.
 
 mod access;
-mod newer_backup;
 mod planned;
 mod quota;
 mod silence;

@@ -126,6 +126,8 @@ fn backup(id: &str, seconds: u64, record: Option<IdentityRecord>) -> KnownBackup
     KnownBackup {
         is_scheduled: true,
         raft_index: Default::default(),
+        precedes_restore: false,
+        flaw: None,
         interval: None,
         id: id.to_owned(),
         taken_at: at(seconds),

@@ -68,6 +68,8 @@ pub(crate) enum LeftData {
     Replaced { id: Option<String> },
     /// It is the restored data, which this run or the interrupted ones with these IDs have moved aside.
     Undone { ids: BTreeSet<String> },
+    /// The survivor of a lost quorum has it in place.
+    Survivor,
 }
 
 /// A way to return a cluster to an earlier version or to earlier data.

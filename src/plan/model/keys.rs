@@ -97,6 +97,9 @@ pub struct KeyDiff {
     /// They have changed, and `-overwrite` was not given.
     pub(crate) differ: KeyCount,
     pub(crate) lease_gone: KeyCount,
+    /// They have a lease, and `-restore-leases` was not given.
+    #[serde(default)]
+    pub(crate) leased: KeyCount,
     pub(crate) equal: usize,
     /// The source does not have them.
     pub(crate) newer: usize,

@@ -40,6 +40,9 @@ pub enum MembershipChange {
     /// Stop the survivor of a lost quorum, and copy its data next to the original.
     #[strum(serialize = "copy-data")]
     CopyAside { size: Bytes },
+    /// Stop the survivor, and store a backup of its files, because a copy does not fit on its host.
+    #[strum(serialize = "back-up-data")]
+    BackUpData,
     /// Start the survivor once with these extra arguments, which remove all other members, and then without them.
     #[strum(serialize = "force")]
     ForceNewCluster {
@@ -124,6 +127,7 @@ impl MembershipChange {
             | Self::SetInitialCluster(_)
             | Self::DisarmCorrupt { .. }
             | Self::CopyAside { .. }
+            | Self::BackUpData
             | Self::Hold
             | Self::Certify(_)
             | Self::SetUrls(_)

@@ -105,7 +105,9 @@ impl MembershipAction {
                 vec![change, Operation::StartAdded(member, joining), Operation::Promote(member, joining)]
             }
             MembershipChange::Join(joining) => vec![change, Operation::StartAdded(member, joining)],
-            MembershipChange::CopyAside { .. } => vec![Operation::StopSurvivor(member), change],
+            MembershipChange::CopyAside { .. } | MembershipChange::BackUpData => {
+                vec![Operation::StopSurvivor(member), change]
+            }
             MembershipChange::ForceNewCluster { bump_revision, .. } => {
                 vec![change, Operation::RestartSurvivor(member, *bump_revision)]
             }
@@ -158,10 +160,11 @@ impl<'a> Operation<'a> {
 
     /// Returns whether its effect, if it fails, starts the members again that the run has stopped so far.
     pub(crate) fn resumes_on_failure(self) -> bool {
-        use MembershipChange::{CopyAside, ForceNewCluster, Suspend};
+        use MembershipChange::{BackUpData, CopyAside, ForceNewCluster, Suspend};
         match self {
             Self::Cluster(ClusterOp::CarryOver(carry)) => carry.resumes,
-            Self::StopSurvivor(_) | Self::Membership(_, Suspend(_) | CopyAside { .. } | ForceNewCluster { .. }) => true,
+            Self::StopSurvivor(_)
+            | Self::Membership(_, Suspend(_) | CopyAside { .. } | BackUpData | ForceNewCluster { .. }) => true,
             _ => false,
         }
     }
@@ -193,7 +196,10 @@ impl<'a> Operation<'a> {
                 | Self::LayRestored(_)
                 | Self::Hook(..)
                 | Self::Turn(_, TurnOp::CopyDataDir { .. } | TurnOp::Hook(_) | TurnOp::Reboot(_))
-                | Self::Membership(_, MembershipChange::CopyAside { .. } | MembershipChange::Trial(_))
+                | Self::Membership(
+                    _,
+                    MembershipChange::CopyAside { .. } | MembershipChange::BackUpData | MembershipChange::Trial(_)
+                )
         )
     }
 

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::facts::clients::KnownClients;
 use crate::facts::data_move::{TargetFacts, TargetQuery};
 use crate::facts::inventory::Damage;
-use crate::facts::log_end::DatabasePosition;
 use crate::plan::base::input::{Input, MissingRelease};
 use crate::plan::base::releases;
 use crate::plan::model::{Plan, Refusal, ReleasePin};
@@ -13,6 +12,7 @@ use crate::plan::preconditions::past_changes::PastChanges;
 use crate::plan::preconditions::provenance::Provenance;
 use crate::plan::rules::PlanRule;
 use crate::site::Trial;
+use crate::units::Revision;
 use crate::units::{MemberId, MemberName, Version};
 
 /// Releases, by version and architecture.
@@ -42,7 +42,9 @@ pub(crate) enum Need {
     /// A proof that this member can be the survivor of a recovery.
     Proof(MemberName, Proof),
     /// How far the database of this member has got, which does not respond.
-    DatabasePosition(MemberName),
+    DatabaseRevision(MemberName),
+    /// The backup or the moment of the change log with this ID, opened for the survivor of a recovery.
+    StoredData(String),
     /// What the host has where the member's data is to move.
     Target(MemberName, TargetQuery),
 }
@@ -119,7 +121,9 @@ pub(crate) struct Gathered {
     pub owed_client_urls: Option<BTreeSet<String>>,
     pub verdicts: BTreeMap<MemberName, ProofVerdict>,
     /// It lacks the databases that could not be read.
-    pub database_positions: BTreeMap<MemberName, DatabasePosition>,
+    pub database_revisions: BTreeMap<MemberName, Revision>,
+    /// Why stored data cannot be used, by its ID.
+    pub unopened: BTreeMap<String, crate::units::Problem>,
     pub watchers: Watchers,
     pub clients: KnownClients,
 }

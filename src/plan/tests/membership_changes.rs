@@ -76,6 +76,7 @@ pub(super) fn outline(plan: &Plan) -> String {
             MembershipChange::Suspend(_) => Some(format!("stop {}", action.member)),
             MembershipChange::MoveBack { .. } => Some(format!("move back {}", action.member)),
             MembershipChange::DisarmCorrupt { .. } => Some("disarm".to_owned()),
+            MembershipChange::BackUpData => Some(format!("back up {}", action.member)),
             MembershipChange::CopyAside { .. } => Some(format!("copy {}", action.member)),
             MembershipChange::ForceNewCluster { .. } => Some(format!("force {}", action.member)),
             MembershipChange::Remove { .. } => Some(format!("remove {}", action.member)),

@@ -4,9 +4,11 @@ use super::builders::*;
 use super::membership_changes::{outline, warns};
 use crate::facts::identity::{BranchBasis, DataVerdict, Identification, IdentityVerdict, KnownBackup};
 use crate::facts::inventory::NextStart;
-use crate::facts::log_end::{DatabasePosition, LogEnd};
+use crate::facts::log_end::LogEnd;
 use crate::plan::commands::recover;
 use crate::plan::commands::recover::RecoveryRequest;
+use crate::plan::commands::recover::StartFirst;
+use crate::plan::model::{Action, ClusterOp};
 use crate::plan::model::{Plan, Refusal};
 use crate::plan::preconditions::needs::{Gathered, Need, NoPlan, PlanResult, Proof, ProofVerdict};
 use crate::plan::testing::member_id;
@@ -222,8 +224,10 @@ fn data_is_checked_in_place_if_a_copy_does_not_fit() {
     let request = with_logs(&[(1, 90)]);
     assert!(matches!(proof(with_free(70).decide(&request)), (_, Proof::ReadOnly(_))));
     let plan = with_free(70).recovery(&request).unwrap();
-    assert_eq!(outline(&plan), ALL_STEPS_FROM_M1.replace("copy m1, ", ""));
-    assert!(asks(&plan, "survivor-not-copied") && warns(&plan, "survivor-found"));
+    assert_eq!(outline(&plan), ALL_STEPS_FROM_M1.replace("copy m1, ", "back up m1, "));
+    assert!(!asks(&plan, "survivor-not-copied") && warns(&plan, "survivor-found"));
+    let plan = with_store(with_free(70), Err(Problem::observed("timed out"))).recovery(&request).unwrap();
+    assert!(asks(&plan, "survivor-not-copied"));
     assert_eq!(with_free(10).not_recovered(&request), "disk-data");
 }
 
@@ -260,6 +264,16 @@ fn a_quorum_that_passes_its_proofs_is_a_decision() {
     assert!(asks(&partitioned.recovery(&RecoveryRequest::default()).unwrap(), "quorum-has-data"));
 }
 
+#[test]
+fn a_stopped_quorum_is_started_and_recovered_only_if_that_fails() {
+    let request = |start| RecoveryRequest { start, ..with_logs(&[(1, 90), (2, 80), (3, 70)]) };
+    let start = all_down().recovery(&request(StartFirst::Due)).unwrap();
+    assert!(start.survivor().is_none() && start.open_decisions().next().is_none(), "{}", outline(&start));
+    assert!(matches!(start.steps().next().unwrap().action, Action::Cluster(ClusterOp::StartTogether { .. })));
+    let recovery = all_down().recovery(&request(StartFirst::Failed)).unwrap();
+    assert!(recovery.survivor().is_some() && !asks(&recovery, "quorum-has-data"));
+}
+
 /// The end of a change log.
 pub(crate) fn logged(revision: u64) -> KnownBackup {
     let taken_at = crate::health::causes::tests::NOW;
@@ -272,6 +286,8 @@ pub(crate) fn logged(revision: u64) -> KnownBackup {
         record: None,
         is_scheduled: true,
         raft_index: Default::default(),
+        precedes_restore: false,
+        flaw: None,
         interval: None,
         is_moment: true,
     }
@@ -291,15 +307,17 @@ pub(super) fn with_store(mut situation: Situation, backups: Result<Vec<KnownBack
     situation
 }
 
-/// Returns the decision about a stopped m1 whose WAL has committed entry 90.
-fn newer_log_decision(backups: Result<Vec<KnownBackup>, Problem>, database: Option<(u64, u64)>) -> Option<String> {
+/// Returns whether stored data is opened for a stopped m1 that has committed entry 90, and the decision if that fails.
+fn with_newer_data(backups: Result<Vec<KnownBackup>, Problem>, revision: Option<u64>) -> (bool, Option<String>) {
     let request = RecoveryRequest { from: Some(name("m1")), ..with_logs(&[(1, 90)]) };
-    let database = database
-        .map(|(applied, revision)| DatabasePosition { applied: RaftIndex(applied), revision: Revision(revision) });
+
     let verdicts = [(name("m1"), ProofVerdict::Served)].into();
+    let is_opened = std::cell::Cell::new(false);
     let (plan, _) = with_store(all_down(), backups).gathering(None, verdicts, |input, gathered| {
+        is_opened.set(gathered.met.contains(&Need::StoredData("base".to_owned())));
         let gathered = Gathered {
-            database_positions: database.map(|position| (name("m1"), position)).into_iter().collect(),
+            database_revisions: revision.map(|revision| (name("m1"), Revision(revision))).into_iter().collect(),
+            unopened: [("base".to_owned(), Problem::observed("no key"))].into(),
             controller_arch: gathered.controller_arch.clone(),
             met: gathered.met.clone(),
             releases: gathered.releases.clone(),
@@ -309,21 +327,21 @@ fn newer_log_decision(backups: Result<Vec<KnownBackup>, Problem>, database: Opti
         recover::decide(input, &request, &gathered)
     });
     let plan = plan.unwrap();
-    plan.open_decisions().find(|note| note.rule == "log-is-newer").map(|note| decision_text(&plan, &note.rule))
+    let decision = plan.open_decisions().find(|note| note.rule == "log-is-newer");
+    (is_opened.get(), decision.map(|note| decision_text(&plan, &note.rule)))
 }
 
 #[test]
-fn writes_that_only_the_store_has_are_a_decision() {
+fn stored_data_that_is_further_is_opened_and_a_decision_only_if_that_fails() {
     let log = || Ok(vec![logged(50)]);
-    assert_eq!(newer_log_decision(log(), Some((90, 50))), None);
-    let behind = newer_log_decision(log(), Some((90, 40))).unwrap();
-    assert!(behind.contains("only at revision 40") && behind.contains("restore -to-time=latest"), "{behind}");
-    assert!(newer_log_decision(log(), Some((70, 40))).unwrap().contains("between 40 and 60"));
-    assert!(newer_log_decision(log(), None).unwrap().contains("cannot be read"));
-    assert!(newer_log_decision(Err(Problem::observed("timed out")), Some((90, 50))).unwrap().contains("timed out"));
+    assert_eq!(with_newer_data(log(), Some(50)), (false, None));
+    let (is_opened, decision) = with_newer_data(log(), Some(40));
+    assert!(is_opened && decision.unwrap().contains("no key"));
+    assert!(with_newer_data(log(), None).0);
+    assert!(with_newer_data(Err(Problem::observed("timed out")), Some(50)).1.unwrap().contains("timed out"));
 
-    let backup = KnownBackup { is_moment: false, ..logged(50) };
-    assert!(newer_log_decision(Ok(vec![backup]), Some((90, 40))).unwrap().contains("quorate restore base"));
+    let with_later_entries = KnownBackup { is_moment: false, raft_index: RaftIndex(95), ..logged(50) };
+    assert_eq!(with_newer_data(Ok(vec![with_later_entries]), Some(50)), (true, None));
     let of_another_cluster = KnownBackup { cluster_id: ClusterId(1), ..logged(50) };
-    assert_eq!(newer_log_decision(Ok(vec![of_another_cluster]), None), None);
+    assert_eq!(with_newer_data(Ok(vec![of_another_cluster]), None), (false, None));
 }

@@ -1,95 +1,85 @@
 //! Lists the backups that have a cluster's name. Clusters often share a backup directory, which a sweep reads only once.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use parking_lot::Mutex;
 
-use crate::backup::log::{ChangeLog, ReplayedId};
-use crate::backup::{BackupError, BackupScope, Listing, Repository, StoredBackup, Trust};
-use crate::facts::identity::KnownBackup;
+use crate::backup::log::ChangeLog;
+use crate::backup::{BackupError, BackupScope, Listing, Manifest, Repository, StoredBackup, Trust};
+use crate::facts::identity::{BackupFlaw, KnownBackup};
 use crate::spec::model::{BackupPolicy, Cluster};
-use crate::units::{ClusterName, Hinted, Problem};
+use crate::state::State;
+use crate::units::{ClusterName, Hinted as _, Problem};
 
-/// The backups of each name in one place, oldest first, or why that place cannot be read.
-type Listed = Result<BTreeMap<ClusterName, Vec<StoredBackup>>, Problem>;
-
-/// The directories that have been read.
+/// The backups in one place.
 #[derive(Default)]
-pub(in crate::session) struct BackupsByName(Mutex<BTreeMap<PathBuf, Listed>>);
+struct Listed {
+    /// Oldest first, including the damaged ones.
+    by_name: BTreeMap<ClusterName, Vec<StoredBackup>>,
+    damaged: BTreeSet<String>,
+}
+
+/// The directories that have been read, or why they cannot be.
+#[derive(Default)]
+pub(in crate::session) struct BackupsByName(Mutex<BTreeMap<PathBuf, Result<Listed, Problem>>>);
 
 impl BackupsByName {
     /// Includes the last moment of each change log.
-    pub(in crate::session) fn of(&self, cluster: &Cluster) -> Result<Vec<KnownBackup>, Problem> {
-        evidence(cluster, &self.stored(cluster)?).map_err(|error| error.problem())
-    }
-
-    /// Like [`Self::of`], for a store that has been listed.
-    pub(in crate::session) fn in_listing(cluster: &Cluster, listing: Listing) -> Result<Vec<KnownBackup>, BackupError> {
-        let mut named = listing.complete;
-        named.retain(|backup| backup.manifest.cluster == cluster.name);
-        evidence(cluster, &named)
-    }
-
-    fn stored(&self, cluster: &Cluster) -> Result<Vec<StoredBackup>, Problem> {
-        let named = |listed: &Listed| match listed {
-            Ok(all) => Ok(all.get(&cluster.name).cloned().unwrap_or_default()),
-            Err(error) => Err(error.clone()),
-        };
+    pub(in crate::session) fn of(&self, cluster: &Cluster, state: &State) -> Result<Vec<KnownBackup>, Problem> {
+        let read = || Listed::read(&cluster.backup, state).map_err(|error| error.problem());
         // In a bucket, each name has its own folder.
-        if cluster.backup.store().is_some() {
-            return named(&read(&cluster.backup));
-        }
-        let mut dirs = self.0.lock();
-        named(dirs.entry(cluster.backup.dir.clone()).or_insert_with(|| read(&cluster.backup)))
-    }
-}
-
-fn evidence(cluster: &Cluster, backups: &[StoredBackup]) -> Result<Vec<KnownBackup>, BackupError> {
-    let known = Repository::of(&cluster.backup).evidence(backups, &Trust::of(cluster))?;
-    Ok(with_last_moments(cluster, known))
-}
-
-/// A log that cannot be read adds nothing. The check `log-current` reports it.
-fn with_last_moments(cluster: &Cluster, mut backups: Vec<KnownBackup>) -> Vec<KnownBackup> {
-    if backups.is_empty() {
-        return backups;
-    }
-    let catalog = ChangeLog::of(cluster, &BackupScope::by_name(&cluster.name)).credible_catalog().unwrap_or_default();
-    for (base, end) in catalog.bases_with_ends() {
-        let Some(place) = backups.iter().position(|backup| backup.id == base.backup) else { continue };
-        let backup = &mut backups[place];
-        backup.served_until = backup.served_until.max(end.until);
-        if end.last <= base.revision {
-            continue;
-        }
-        let moment = KnownBackup {
-            id: ReplayedId { base: &base.backup, revision: end.last }.to_string(),
-            taken_at: end.until,
-            revision: Some(end.last),
-            is_moment: true,
-            ..backup.clone()
+        let named = match cluster.backup.store() {
+            Some(_) => read()?.only(&cluster.name),
+            None => {
+                let mut dirs = self.0.lock();
+                dirs.entry(cluster.backup.dir.clone())
+                    .or_insert_with(read)
+                    .as_ref()
+                    .map_err(Problem::clone)?
+                    .only(&cluster.name)
+            }
         };
-        let earlier = backups[place..].iter().take_while(|backup| !follows(backup, &moment)).count();
-        backups.insert(place + earlier, moment);
+        named.evidence(cluster).map_err(|error| error.problem())
     }
-    backups
+
+    /// Like [`Self::of`], from a new listing.
+    pub(in crate::session) fn read(cluster: &Cluster, state: &State) -> Result<Vec<KnownBackup>, BackupError> {
+        Listed::read(&cluster.backup, state)?.evidence(cluster)
+    }
 }
 
-/// Whether a backup that follows the base of a moment also follows the moment. A log may go on into another history, whose
-/// revisions cannot be compared with those of its base.
-fn follows(backup: &KnownBackup, moment: &KnownBackup) -> bool {
-    let is_same_history = moment.record.as_ref().is_some_and(|record| record.is_in_history(backup));
-    if is_same_history && backup.cluster_id == moment.cluster_id {
-        return (backup.revision, backup.taken_at) > (moment.revision, moment.taken_at);
+impl Listed {
+    fn read(policy: &BackupPolicy, state: &State) -> Result<Self, BackupError> {
+        let repository = Repository::of(policy);
+        let Listing { mut complete, broken } = repository.list()?;
+        let mut listed = Self::default();
+        for id in broken.into_iter().map(|broken| broken.id) {
+            let in_state = || serde_json::from_slice::<Manifest>(&state.backup_manifest(&id)?).ok();
+            complete.extend(repository.of_broken(&id, in_state));
+            listed.damaged.insert(id);
+        }
+        let mut all = Listing { complete, broken: Vec::new() };
+        all.sort();
+        for backup in all.complete {
+            listed.by_name.entry(backup.manifest.cluster.clone()).or_default().push(backup);
+        }
+        Ok(listed)
     }
-    backup.taken_at > moment.taken_at
-}
 
-fn read(policy: &BackupPolicy) -> Listed {
-    let mut by_name: BTreeMap<ClusterName, Vec<StoredBackup>> = BTreeMap::new();
-    for backup in Repository::of(policy).list().map_err(|error| error.problem())?.complete {
-        by_name.entry(backup.manifest.cluster.clone()).or_default().push(backup);
+    fn only(&self, name: &ClusterName) -> Self {
+        let by_name = self.by_name.get(name).map(|backups| (name.clone(), backups.clone())).into_iter().collect();
+        Self { by_name, damaged: self.damaged.clone() }
     }
-    Ok(by_name)
+
+    fn evidence(&self, cluster: &Cluster) -> Result<Vec<KnownBackup>, BackupError> {
+        let Some(backups) = self.by_name.get(&cluster.name) else { return Ok(Vec::new()) };
+        let mut known = Repository::of(&cluster.backup).evidence(backups, &Trust::of(cluster))?;
+        for backup in known.iter_mut().filter(|backup| self.damaged.contains(&backup.id)) {
+            backup.flaw = Some(BackupFlaw::Damaged);
+        }
+        // A log that cannot be read adds nothing. The check `log-current` reports it.
+        let log = ChangeLog::of(cluster, &BackupScope::by_name(&cluster.name));
+        Ok(log.credible_catalog().unwrap_or_default().add_ends(known))
+    }
 }

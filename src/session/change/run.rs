@@ -339,6 +339,7 @@ impl<'a> Executor<'a> {
             state: self.state.clone(),
             units_out_of_service: out_of_service.map(|view| view.name.clone()).collect(),
             signed_ahead: Default::default(),
+            copies: Default::default(),
             draft: Default::default(),
             newer_data: live.newer_data.clone(),
         })

@@ -6,6 +6,7 @@ use serde::Serialize;
 use super::change_log;
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
+use crate::facts::identity::Disagreement;
 use crate::health::identity::checks::describe_loss;
 use crate::journal::{Detail, EffectResult, Ending, Entry};
 use crate::plan::commands::backup;
@@ -32,7 +33,16 @@ pub struct BackupSummary {
     pub size: Bytes,
     /// The verification checks and their results.
     pub checks: Vec<String>,
+    /// Set if members had other data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub disagreement: Option<Disagreement>,
     pub dir: String,
+}
+
+impl BackupSummary {
+    pub(crate) fn is_contradicted(&self) -> bool {
+        self.disagreement.as_ref().is_some_and(|disagreement| !disagreement.has_majority)
+    }
 }
 
 /// Who asks for a backup. A service has the interval at which it takes them.
@@ -78,7 +88,7 @@ pub async fn take_backup(
     let ran = Executor::new(observer).execute(&plan, &live, stop, &watch).await;
     let taken = taken.into_inner();
     if !matches!(wanted_by, BackupFor::Recorder(_))
-        && let Some(backup) = taken.as_ref()
+        && let Some(backup) = taken.as_ref().filter(|backup| !backup.is_contradicted())
         && let Some(client) = live.observation.clients.get(&backup.member)
         && let Err(problem) = change_log::add_base(observer.cluster, &observer.store.change_log(), client, backup).await
     {
@@ -99,7 +109,7 @@ pub async fn take_backup(
 fn summary(plan: &Plan, event: &Event) -> Option<BackupSummary> {
     let Event::Journal(line) = event else { return None };
     let Entry::Outcome { result: EffectResult::Done { detail }, took_ms, .. } = &line.entry else { return None };
-    let Detail::Backup { id, dir, size, revision, checks } = detail else { return None };
+    let Detail::Backup { id, dir, size, revision, checks, disagreement } = detail else { return None };
     Some(BackupSummary {
         id: id.clone(),
         cluster: plan.cluster.clone(),
@@ -110,6 +120,7 @@ fn summary(plan: &Plan, event: &Event) -> Option<BackupSummary> {
         revision: *revision,
         size: *size,
         checks: checks.clone(),
+        disagreement: disagreement.clone(),
         dir: dir.clone(),
     })
 }

@@ -11,6 +11,7 @@ pub(super) mod export;
 pub(crate) mod fleet;
 pub(crate) mod follow;
 pub(super) mod import;
+pub(super) mod latest;
 pub(crate) mod maintain;
 pub(super) mod migrate;
 pub(crate) mod missing_parts;

@@ -15,6 +15,7 @@ use crate::execute::ExecuteError;
 use crate::execute::event::Event;
 use crate::execute::interfaces::environment::KeyWrites;
 use crate::facts::origin::Doubts;
+use crate::facts::survey::Survey;
 use crate::formats::kubernetes;
 use crate::plan::commands::restore::key_choice::{self, KeyEffects, Keys, Namespaces};
 use crate::plan::commands::restore::{DATABASE_WARNING, keys};
@@ -27,6 +28,7 @@ use crate::session::change::run;
 use crate::session::observation::{FromHistory, Observer};
 use crate::session::planning::{Planned, Planner};
 use crate::units::Revision;
+use crate::units::{ClusterId, Timestamp};
 
 const PARALLEL_LEASE_READS: usize = 32;
 
@@ -34,6 +36,7 @@ pub(crate) struct KeyRequest {
     pub source: RestoreOrigin,
     pub filter: KeyFilter,
     pub overwrites: bool,
+    pub restores_leases: bool,
 }
 
 /// The chosen keys as the source has them.
@@ -52,6 +55,8 @@ struct Wanted {
 enum Reading {
     Done(Box<Wanted>),
     NeedsCluster(Revision),
+    /// The change log shows the revision of a time, but cannot be decrypted.
+    NeedsClusterOf(ClusterId, Revision),
 }
 
 pub(crate) async fn plan_key_restore(
@@ -59,10 +64,13 @@ pub(crate) async fn plan_key_restore(
     request: &KeyRequest,
     events: Events<'_>,
 ) -> Result<Planned, SessionError> {
-    let KeyRequest { source, filter, overwrites } = request;
+    let KeyRequest { source, filter, overwrites, restores_leases } = request;
     // A replay takes time, so it comes before the observation, unless the cluster's history may do.
     let reading = match source {
         RestoreOrigin::Log(Target::Revision(revision)) => Reading::NeedsCluster(*revision),
+        RestoreOrigin::Log(Target::Time(time)) if planner.observer.store.lacks_decryption_key()? => {
+            locate_time(&planner.observer, *time).await?
+        }
         _ => Reading::Done(Box::new(read_source(&planner.observer, source, filter, events).await?)),
     };
     let mut live = planner.observer.observe_to(Intent::ReplaceData).await?;
@@ -70,7 +78,14 @@ pub(crate) async fn plan_key_restore(
     let client = run::client(&live, &through)?;
     let wanted = match reading {
         Reading::Done(wanted) => *wanted,
-        Reading::NeedsCluster(revision) => read_revision(&planner.observer, &client, revision, filter, events).await?,
+        Reading::NeedsClusterOf(id, _)
+            if Survey::from_inventory(&live.observation.inventory).cluster_id() != Some(id) =>
+        {
+            read_source(&planner.observer, source, filter, events).await?
+        }
+        Reading::NeedsCluster(revision) | Reading::NeedsClusterOf(_, revision) => {
+            read_revision(&planner.observer, &client, revision, filter, events).await?
+        }
     };
     if let Some(backup) = wanted.stored.as_ref()
         && !is_named_by_path(planner.cluster, source)
@@ -79,8 +94,11 @@ pub(crate) async fn plan_key_restore(
     }
     let now = client.linearizable_read().await.map_err(ExecuteError::from)?;
     let current = read_live(&client, filter, now).await.map_err(ExecuteError::from)?;
-    let leases = live_leases(&client, wanted.keys.values()).await.map_err(ExecuteError::from)?;
-    let key_choice::KeyChoice { diff, puts } = key_choice::choose(&wanted.keys, &current, &leases, *overwrites);
+    let leases = match restores_leases {
+        true => Some(live_leases(&client, wanted.keys.values()).await.map_err(ExecuteError::from)?),
+        false => None,
+    };
+    let key_choice::KeyChoice { diff, puts } = key_choice::choose(&wanted.keys, &current, leases.as_ref(), *overwrites);
     let effects = KeyEffects::of(&puts, &read_namespaces(&client, &puts).await.map_err(ExecuteError::from)?);
     let from_history = wanted.keep_in.map(|file| FromHistory { file, records: wanted.keys.into_values().collect() });
     let restore = KeyRestore { through, filter: filter.clone(), overwrites: *overwrites, source: wanted.source, diff };
@@ -99,8 +117,18 @@ pub(crate) async fn plan_key_restore(
     live.key_writes = Some(Arc::new(KeyWrites { client, puts, source: wanted.backup }));
     live.keys_from_history = from_history;
     let mut plan = plan?;
+    plan.request.choices.restores_leases = *restores_leases;
     plan.warnings.extend(origin::warnings(&wanted.doubts));
     Ok(Planned { plan, live })
+}
+
+/// The extents of the log's blocks are not encrypted. Every restore begins a new timeline, and compacts the earlier revisions.
+async fn locate_time(observer: &Observer<'_>, time: Timestamp) -> Result<Reading, SessionError> {
+    Box::pin(observer.settle_backup_scope()).await?;
+    let log = observer.store.change_log();
+    let route = log.restorable()?.route_as_of(Target::Time(time), Timestamp::now());
+    let route = route.map_err(|error| SessionError::NotRestorable(error.into()))?;
+    Ok(Reading::NeedsClusterOf(route.timeline.cluster_id, log.revision_before(&route, time)?))
 }
 
 /// Reads from the cluster's history, or else from what an earlier attempt has kept of it, or else from the change log.

@@ -34,6 +34,8 @@ pub(crate) struct Searched {
     pub undos: Vec<Undo>,
     /// The time at which the log ends, if the cluster cannot be read.
     pub unread_after: Option<Timestamp>,
+    /// The revisions up to this one are only in the change log, and there is no key to decrypt it.
+    pub encrypted_until: Option<Revision>,
     /// Revisions may be missing from the result because of it.
     pub damage: Vec<LogDamage>,
 }
@@ -60,6 +62,7 @@ pub(crate) async fn search_changes(
     let log = planner.observer.store.change_log();
     let restorable = if is_live { Restorable::default() } else { log.restorable()? };
     let end = restorable.catalog.end();
+    let lacks_key = end.is_some() && planner.observer.store.lacks_decryption_key()?;
     let mut current = end.map(|(timeline, _)| timeline);
     let in_cluster = async {
         let history = open_history(planner).await?;
@@ -67,7 +70,8 @@ pub(crate) async fn search_changes(
             end.filter(|(timeline, end)| timeline.cluster_id == history.cluster_id && end.last <= history.last);
         current = continued.map(|(timeline, _)| timeline);
         // An empty store is at revision 1.
-        let after = continued.map_or(Revision(1), |(_, end)| end.last).max(history.compacted);
+        let logged = if lacks_key { None } else { continued.map(|(_, end)| end.last) };
+        let after = logged.unwrap_or(Revision(1)).max(history.compacted);
         let scratch = planner.history.state.scratch_dir().unwrap_or_else(|_| std::env::temp_dir());
         let matches = history.search(Matches::new(search.clone()), after, &scratch, events).await?;
         Ok::<_, SessionError>((history, matches))
@@ -77,7 +81,10 @@ pub(crate) async fn search_changes(
         Err(_) if end.is_some() => (None, Matches::new(search.clone())),
         Err(error) => return Err(error),
     };
-    if end.is_some() && !matches.is_complete() {
+    let mut encrypted_until = None;
+    if let (true, Some(history)) = (lacks_key, &history) {
+        encrypted_until = (history.compacted > Revision(1) && !matches.is_complete()).then_some(history.compacted);
+    } else if end.is_some() && !matches.is_complete() {
         let searched = log.search(&restorable.catalog, current, &planner.observer.store.identities()?, &mut matches);
         if let Err(error) = &searched {
             log.note_damage(error);
@@ -92,7 +99,7 @@ pub(crate) async fn search_changes(
     if let Some(history) = history {
         history.live.close().await;
     }
-    Ok(Searched { found, undos, unread_after, damage: restorable.damage(Timestamp::now()) })
+    Ok(Searched { found, undos, unread_after, encrypted_until, damage: restorable.damage(Timestamp::now()) })
 }
 
 /// Reads from a follower if there is one, which spares the leader.

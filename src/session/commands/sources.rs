@@ -2,17 +2,17 @@
 
 use std::path::Path;
 
+use super::latest::{LATEST, Latest, find_latest};
 use super::salvage::salvage;
 use crate::backup::log::{ChangeLog, LogError, Restorable, Route, Target, parse_replayed_id};
-use crate::backup::{self, BackupError, BackupScope, Identities, Manifest, Opened, Repository, StoredBackup};
+use crate::backup::{self, BackupError, BackupScope, Identities, Opened, Repository, StoredBackup};
 use crate::execute::event::Event;
 use crate::facts::data_swap::stored_id;
 use crate::plan::commands::rebuild::copy;
-use crate::plan::commands::restore;
 use crate::plan::model::StepId;
 use crate::session::base::{Events, SessionError};
 use crate::session::observation::Observer;
-use crate::session::stored::{BackupStore, ClusterHistory, StoreRole, doubts_about};
+use crate::session::stored::{BackupStore, StoreRole};
 use crate::spec::model::{Cluster, StoreLocation};
 use crate::units::{Bytes, Hinted, Timestamp};
 
@@ -55,7 +55,39 @@ pub(super) async fn open_source(
     {
         return Err(SessionError::Refused(copy::not_the_source(&source)));
     }
+    if target == Target::Latest {
+        return open_latest(observer, find_latest(observer).await?, events).await;
+    }
     replay(&observer.store, &observer.store.change_log(), |log| log.route_as_of(target, Timestamp::now()), events).await
+}
+
+async fn open_latest(observer: &Observer<'_>, latest: Latest, events: Events<'_>) -> Result<Opened, SessionError> {
+    let store = &observer.store;
+    let Some(revision) = latest.log_end else { return open_stored(store, latest.backup, events).await };
+    let log = store.change_log();
+    let base = &latest.backup.manifest.id;
+    let first = log.restorable()?.route_from(base, Target::Revision(revision));
+    let first = first.map_err(|error| SessionError::NotRestorable(error.into()))?;
+    // Another base takes over if this one turns out to be damaged.
+    let route = |log: &Restorable| {
+        let marked = log.route_to_end(first.timeline)?;
+        let own = log.route_from(base, marked.target).ok().filter(|own| own.base.revision >= marked.base.revision);
+        Ok(own.unwrap_or(marked))
+    };
+    replay(store, &log, route, events).await
+}
+
+async fn open_stored(
+    store: &BackupStore<'_>,
+    backup: StoredBackup,
+    events: Events<'_>,
+) -> Result<Opened, SessionError> {
+    let repository = Repository::of(&store.cluster.backup);
+    let opened = fetch(store, &repository, backup.clone(), events).await;
+    if let Err(error) = &opened {
+        note_damage(store, &repository, &backup, error);
+    }
+    opened
 }
 
 /// Whether the user has named a place, and not something in the cluster's own store.
@@ -128,18 +160,17 @@ pub(super) async fn open_backup(
     if is_path(observer.cluster, backup_ref) {
         return open_at(&observer.store, Path::new(backup_ref), events).await;
     }
-    let found = match backup_ref {
-        LATEST => Ok(latest_backup(observer).await?),
-        id => repository.get(id),
-    };
-    let not_there = match found {
-        Ok(backup) => {
-            let opened = fetch(&observer.store, &repository, backup.clone(), events).await;
-            if let Err(error) = &opened {
-                note_damage(&observer.store, &repository, &backup, error);
-            }
-            return opened;
+    if backup_ref == LATEST {
+        let latest = find_latest(observer).await?;
+        if let (Some(revision), Some(_)) = (latest.log_end, &latest.backup.manifest.v2) {
+            return Err(SessionError::NotRestorable(
+                LogError::LacksV2Keys { backup: latest.backup.manifest.id, revision }.into(),
+            ));
         }
+        return Box::pin(open_latest(observer, latest, events)).await;
+    }
+    let not_there = match repository.get(backup_ref) {
+        Ok(backup) => return open_stored(&observer.store, backup, events).await,
         Err(error) => SessionError::NotRestorable(error),
     };
     if let Some(id) = parse_replayed_id(backup_ref) {
@@ -208,6 +239,12 @@ async fn fetch_with(
     events: Events<'_>,
 ) -> Result<Opened, SessionError> {
     let doubts = store.check_origin(from, &backup)?;
+    if backup.manifest.is_contradicted() {
+        let id = &backup.manifest.id;
+        events(Event::notice(format!(
+            "backup {id} may have wrong data, because another member had other data when it was taken"
+        )));
+    }
     let progress = report_reading(backup.manifest.size(), events);
     let scratch = store.state.scratch_dir()?;
     let opened = if store.trust().expects_signatures() {
@@ -233,40 +270,3 @@ const MIN_REPORTED_SIZE: Bytes = Bytes::mebi(4);
 
 /// Each route that is given up has cost the reading of a base.
 const MAX_ROUTES: usize = 16;
-
-/// The word that stands for a backup's ID. A file with this name is `./latest`.
-pub(crate) const LATEST: &str = "latest";
-
-/// Returns the backup with the cluster's newest data that can be restored. If none can, returns the newest all the same, so
-/// that the restore's refusal gives the reason.
-pub(crate) async fn latest_backup(observer: &Observer<'_>) -> Result<StoredBackup, SessionError> {
-    Box::pin(observer.settle_backup_scope()).await?;
-    let repository = Repository::of(&observer.cluster.backup);
-    let mut backups = observer.store.backup_scope().own(repository.list().map_err(SessionError::NotRestorable)?);
-    // Otherwise a repeated restore would undo the first.
-    backups.retain(|backup| !backup.manifest.precedes_restore);
-    let trust = observer.store.trust();
-    let mut dated_in_future = None::<&StoredBackup>;
-    for backup in backups.iter().rev().filter(|backup| is_worth_restoring(&observer.history, &backup.manifest)) {
-        let doubts = doubts_about(backup, &repository, observer.state, &trust).map_err(SessionError::NotRestorable)?;
-        if trust.passes_over(&doubts).is_none() {
-            // An impossible date gains a backup nothing, and must not cost the writes that only it has.
-            let later = dated_in_future.filter(|other| other.manifest.has_later_data_than(&backup.manifest));
-            return Ok(later.unwrap_or(backup).clone());
-        }
-        if trust.refuses(&doubts).is_none() {
-            dated_in_future.get_or_insert(backup);
-        }
-    }
-    backups.pop().ok_or_else(|| {
-        let dir = observer.cluster.backup.dir.clone();
-        SessionError::NotRestorable(BackupError::NoSuch { which: LATEST.to_owned(), dir, there: "none".to_owned() })
-    })
-}
-
-/// A backup from after a loss of data has only what was left.
-fn is_worth_restoring(history: &ClusterHistory<'_>, manifest: &Manifest) -> bool {
-    let knowledge = &history.modules.knowledge;
-    !manifest.follows_loss()
-        && restore::is_known(knowledge, &manifest.server_version, manifest.v2.is_some(), &history.cluster.version)
-}

@@ -47,8 +47,7 @@ impl Observer<'_> {
     /// For commands that need a healthy cluster. One that repairs it knows better what stands in its own way.
     pub(in crate::session) fn with_diagnosis(&self, mut error: SessionError, live: &Live) -> SessionError {
         if let SessionError::Refused(refusals) = &mut error {
-            let mut causes = self.diagnose(&live.observation.inventory);
-            self.lead_to_newer_backup(&live.observation.inventory, &mut causes);
+            let causes = self.diagnose(&live.observation.inventory);
             advise_refusals(&causes, refusals);
         }
         error
@@ -156,21 +155,7 @@ impl Observer<'_> {
             certificates,
             past: &Past::default(),
         };
-        // The restore must not inherit the preconditions of the recovery.
-        self.lead_to_newer_backup(&inventory.without_absent(self.cluster), causes);
-        AdvicePlanner { input, apply, forced: self.history.forced_member() }.revise(causes);
-    }
 
-    /// A store that cannot be read leaves the advice as it is, and `recover` reports that.
-    fn lead_to_newer_backup(&self, inventory: &Inventory, causes: &mut [Cause]) {
-        if !causes::suggest_recovery(causes) {
-            return;
-        }
-        let already_read = inventory.identity.as_ref().and_then(|found| found.backups.clone());
-        let backups = already_read.unwrap_or_else(|| self.store.known_by_name());
-        causes::lead_to_newer_backup(inventory, &backups.unwrap_or_default(), causes);
-        if let Some(failed) = self.history.baseline().and_then(|baseline| baseline.failed) {
-            causes::avoid_repetition(self.cluster, inventory, &failed, causes);
-        }
+        AdvicePlanner { input, apply, forced: self.history.forced_member() }.revise(causes);
     }
 }

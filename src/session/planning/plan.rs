@@ -14,6 +14,7 @@ use crate::plan::base::basis;
 use crate::plan::changes::maintenance::{self, Job};
 use crate::plan::commands::apply::{self, ApplyRequest, Past};
 use crate::plan::commands::correct_voters;
+use crate::plan::model::{Basis, Kind};
 use crate::plan::model::{Note, Plan, Step};
 use crate::plan::preconditions::checks::shared_binary;
 use crate::plan::preconditions::data_swap;
@@ -279,7 +280,12 @@ fn steps_took(run: &RunState) -> Vec<StepTook> {
 }
 
 fn changed_since(plan: &Plan, inventory: &Inventory) -> Vec<String> {
-    let mut differences = basis::differences(&plan.basis, &basis::from_inventory(inventory));
+    let mut now = basis::from_inventory(inventory);
+    // Each of its writes is conditional, and it restarts no member, so it depends only on which cluster responds.
+    if plan.kind == Kind::RestoreKeys {
+        now = Basis { cluster_id: now.cluster_id, ..plan.basis.clone() };
+    }
+    let mut differences = basis::differences(&plan.basis, &now);
     differences.extend(data_swap::differs(plan, inventory));
     differences
 }

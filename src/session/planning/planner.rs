@@ -1,6 +1,6 @@
 //! The part of a command that makes plans. It calls a pure planner until that has what it needs.
 
-use super::proof::{database_position, prove};
+use super::proof::{database_revision, prove};
 use super::releases;
 use crate::erased::CollectMap as _;
 use crate::execute::ExecuteError;
@@ -110,16 +110,17 @@ impl<'a> Planner<'a> {
         for need in &needs {
             match need {
                 Need::Release(version, arch) => wanted.push((version.clone(), arch.clone())),
-                Need::Lookup(_) => {}
+                // `plan_recovery` opens stored data.
+                Need::Lookup(_) | Need::StoredData(_) => {}
                 Need::PastChanges(to) => live.gathered.past = self.observer.store.past_changes(to.as_ref())?,
                 Need::Target(name, query) => {
                     let Some(Ok(host)) = live.hosts.get(name) else { continue };
                     let found = inspect_target(host, query).await.map_err(ExecuteError::from)?;
                     live.gathered.targets.insert((name.clone(), query.clone()), found);
                 }
-                Need::DatabasePosition(name) => {
-                    let position = database_position(self.history.state, live, name, events).await;
-                    live.gathered.database_positions.extend(position.map(|position| (name.clone(), position)));
+                Need::DatabaseRevision(name) => {
+                    let revision = database_revision(self.history.state, live, name, events).await;
+                    live.gathered.database_revisions.extend(revision.map(|revision| (name.clone(), revision)));
                 }
                 Need::Proof(name, proof) => {
                     let verdict = prove(&self.history, live, name, proof, events).await?;

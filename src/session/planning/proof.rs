@@ -3,7 +3,6 @@
 use crate::execute::ExecuteError;
 use crate::execute::event::Event;
 use crate::execute::world::{facts_of, site};
-use crate::facts::log_end::DatabasePosition;
 use crate::host::Host;
 use crate::knowledge::fatal_message;
 use crate::observe::data_check::{self, ReadError};
@@ -16,6 +15,7 @@ use crate::session::stored::ClusterHistory;
 use crate::spec::model::Cluster;
 use crate::state::State;
 use crate::units::MemberName;
+use crate::units::Revision;
 
 pub(super) async fn prove(
     history: &ClusterHistory<'_>,
@@ -56,16 +56,16 @@ pub(super) async fn prove(
 }
 
 /// Returns `None` after any failure, which must not prevent a recovery.
-pub(super) async fn database_position(
+pub(super) async fn database_revision(
     state: &State,
     live: &Live,
     name: &MemberName,
     events: Events<'_>,
-) -> Option<DatabasePosition> {
+) -> Option<Revision> {
     let host = live.hosts.get(name)?.as_ref().ok()?;
     let data = &facts_of(&live.observation.inventory, name)?.data_dir;
     events(Event::slow_operation(StepId(0), format!("reading the revision of {name}"), None));
-    data_check::database_position(host, data, &state.scratch_dir().ok()?).await
+    data_check::database_revision(host, data, &state.scratch_dir().ok()?).await
 }
 
 pub(in crate::session) fn host_and_site<'l>(

@@ -1,6 +1,7 @@
 //! Describes a backup to the restore planner, and asks whether the newest one could be restored.
 
 use crate::backup::{Examined, Opened, Repository, Shrunk};
+use crate::facts::identity::KnownBackup;
 use crate::facts::inventory::Inventory;
 use crate::health::NotMade;
 use crate::plan::commands::rebuild::outlook::{self, RestoreOutlook};
@@ -11,13 +12,24 @@ use crate::session::stored::public_setup;
 use crate::spec::model::{Cluster, Verify};
 use crate::units::{Revision, Timestamp, Version};
 
-/// Plans a restore of the newest backup, from its manifest and its public record.
+/// Returns what stands in the way of restoring the cluster's newest data.
 pub(in crate::session) fn restore_outlook(
     observer: &Observer<'_>,
     inventory: &Inventory,
 ) -> Result<RestoreOutlook, NotMade> {
-    let newest = inventory.identity.as_deref().and_then(|found| found.own_backups().next_back());
-    let newest = newest.ok_or_else(|| NotMade::not_applicable("there is no backup"))?;
+    let no_backup = || NotMade::not_applicable("there is no backup");
+    let found = inventory.identity.as_deref().ok_or_else(no_backup)?;
+    let newest = found.latest_backup();
+    let flawed = found.own_backups().rev().take_while(|backup| Some(*backup) != newest).find_map(outlook::flawed);
+    let outlook = newest.ok_or_else(no_backup).and_then(|newest| outlook_of(observer, inventory, newest));
+    let Some(flawed) = flawed else { return outlook };
+    let mut outlook = outlook.unwrap_or_default();
+    outlook.in_place.push(flawed);
+    Ok(outlook)
+}
+
+/// Plans a restore of the backup, from its manifest and its public record.
+fn outlook_of(observer: &Observer<'_>, inventory: &Inventory, newest: &KnownBackup) -> Result<RestoreOutlook, NotMade> {
     let repository = Repository::of(&observer.cluster.backup);
     let backup = repository.read_one(&newest.id).map_err(|error| NotMade::unknown(error.to_string()))?;
     let recorded = public_setup(&observer.store, &backup).map_err(|error| NotMade::unknown(error.to_string()))?;

@@ -32,9 +32,14 @@ impl BackupStore<'_> {
         Identities::load(&self.access.identity_files)
     }
 
+    /// Whether new backups and the change log are encrypted, and the user has given no key for them.
+    pub(in crate::session) fn lacks_decryption_key(&self) -> Result<bool, BackupError> {
+        Ok(!self.cluster.backup.encrypt_to.is_empty() && self.identities()?.is_empty())
+    }
+
     /// Returns the backups of all clusters with this one's name.
     pub(in crate::session) fn known_by_name(&self) -> Result<Vec<KnownBackup>, Problem> {
-        self.backups_by_name.cloned().unwrap_or_default().of(self.cluster)
+        self.backups_by_name.cloned().unwrap_or_default().of(self.cluster, self.state)
     }
 
     pub(in crate::session) fn trust(&self) -> Trust {

@@ -175,7 +175,7 @@ mod tests {
         let id = "b1".to_owned();
         let dir = "backups/b1".to_owned();
         let size = crate::units::Bytes(1);
-        let detail = Detail::Backup { id, dir, size, revision: None, checks: Vec::new() };
+        let detail = Detail::Backup { id, dir, size, revision: None, checks: Vec::new(), disagreement: None };
         let result = EffectResult::Done { detail };
         let line = Line {
             format: JOURNAL_FORMAT,

@@ -202,8 +202,14 @@ impl Row {
     }
 
     pub(crate) fn of_backup(backup: &BackupSummary) -> Self {
-        let detail = format!("{} ({}, verified)", backup.id, backup.size);
-        Self::new(&backup.cluster, ClusterOutcome::BackedUp, Some(backup.version.to_string()), detail)
+        let detail = format!(
+            "{} ({}, {})",
+            backup.id,
+            backup.size,
+            crate::view::terminal::words::verdict(backup.disagreement.as_ref())
+        );
+        let outcome = if backup.disagreement.is_some() { ClusterOutcome::Unhealthy } else { ClusterOutcome::BackedUp };
+        Self::new(&backup.cluster, outcome, Some(backup.version.to_string()), detail)
     }
 }
 

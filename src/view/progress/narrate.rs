@@ -327,9 +327,13 @@ fn done(detail: &Detail, doing: &str) -> String {
             let each = accepted.iter().map(|(member, number)| format!("{member} {}", count(*number, "option")));
             format!("accepted by the new binary: {}", joined(each))
         }
-        Detail::Backup { id, dir, size, revision, checks } => {
+        Detail::Backup { id, dir, size, revision, checks, disagreement } => {
             let revision = revision.map(|at| format!(", revision {}", grouped(at.0))).unwrap_or_default();
-            format!("backup {id}: {size}{revision}, in {dir}, verified: {}", words::checks(checks))
+            format!(
+                "backup {id}: {size}{revision}, in {dir}, {}: {}",
+                words::verdict(disagreement.as_ref()),
+                words::checks(checks)
+            )
         }
         Detail::DataEqual { revision, hash, members } => format!(
             "data is consistent on {}: hash {hash:08x} at revision {}",

@@ -73,6 +73,8 @@ pub struct BackupMade {
     pub size: Bytes,
     pub revision: Option<Revision>,
     pub checks: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub disagreement: Option<crate::facts::identity::Disagreement>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -159,7 +161,9 @@ impl RunSummary {
 
     pub fn backups(&self) -> Vec<BackupMade> {
         let made = self.run.outcomes().filter_map(|(_, outcome)| match outcome.detail()?.clone() {
-            Detail::Backup { id, dir, size, revision, checks } => Some(BackupMade { id, dir, size, revision, checks }),
+            Detail::Backup { id, dir, size, revision, checks, disagreement } => {
+                Some(BackupMade { id, dir, size, revision, checks, disagreement })
+            }
             _ => None,
         });
         let mut made: Vec<BackupMade> = made.collect();

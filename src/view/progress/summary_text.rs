@@ -56,7 +56,16 @@ fn write_details(page: &mut Page, summary: &RunSummary, has_logs: bool) {
 fn write_overview(page: &mut Page, summary: &RunSummary) {
     write_availability(page, summary);
     for backup in summary.backups() {
-        row(page, "backup", format!("{} ({}, verified)", backup.id, backup.size));
+        row(
+            page,
+            "backup",
+            format!(
+                "{} ({}, {})",
+                backup.id,
+                backup.size,
+                crate::view::terminal::words::verdict(backup.disagreement.as_ref())
+            ),
+        );
     }
     if !summary.rollback_points().is_empty() {
         let points = count(summary.rollback_points().len(), "rollback point");

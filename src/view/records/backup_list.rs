@@ -59,7 +59,7 @@ fn write_table(page: &mut Page, backups: &[KeptBackup], now: Timestamp) {
     let titles = (["ID", "AGE", "SIZE", "ETCD"].map(str::to_owned), Tone::Strong, "KEPT");
     let rows = backups.iter().map(|KeptBackup { backup, needed }| {
         let texts = [backup.id.clone(), age(backup.taken_at, now), backup.size.to_string(), backup.version.to_string()];
-        match backup.checks.is_empty() {
+        match backup.checks.is_empty() || backup.is_contradicted() {
             true => (texts, Tone::Warn, "not verified; do not rely on it"),
             false => (texts, Tone::Plain, needed.as_deref().unwrap_or_default()),
         }

@@ -115,7 +115,12 @@ pub(crate) fn incomplete_text(searched: &Searched, style: Style) -> String {
     let unread =
         searched.unread_after.map(|end| format!("the cluster cannot be read, so changes after {end} are not listed"));
     let damage = searched.damage.iter().filter(|damage| damage.lost.is_some()).map(ToString::to_string);
-    unread.into_iter().chain(damage).for_each(|text| page.hanging(0, Tone::Warn, "Warning:", &text));
+    let encrypted = searched.encrypted_until.map(|revision| {
+        format!(
+            "revisions up to {revision} are only in the encrypted change log. To search them too, add -age-key=FILE"
+        )
+    });
+    unread.into_iter().chain(encrypted).chain(damage).for_each(|text| page.hanging(0, Tone::Warn, "Warning:", &text));
     page.finish()
 }
 
@@ -156,7 +161,9 @@ pub(crate) fn service_event_text(cluster: &ClusterName, event: &ServiceEvent, at
         }
         ServiceEvent::BackedUp { backup } => {
             let revision = backup.revision.map(|revision| format!(", revision {revision}")).unwrap_or_default();
-            (Tone::Good, format!("backup {} is verified: {}{revision}", backup.id, backup.size))
+            let tone = if backup.disagreement.is_some() { Tone::Bad } else { Tone::Good };
+            let verdict = crate::view::terminal::words::verdict(backup.disagreement.as_ref());
+            (tone, format!("backup {} is {verdict}: {}{revision}", backup.id, backup.size))
         }
         ServiceEvent::StandingBy => (Tone::Warn, "another recorder has started, so this one stands by".to_owned()),
         ServiceEvent::Problem { task, message, .. } => {

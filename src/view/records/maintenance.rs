@@ -288,6 +288,14 @@ pub(super) fn write_backup(page: &mut Page, backup: &BackupSummary) {
     } else {
         page.row(2, &[cell(Tone::Faint, "checked", LABEL)], Tone::Good, &checks(&backup.checks));
     }
+    if let Some(disagreement) = &backup.disagreement {
+        let effect = if disagreement.has_majority { "" } else { " `latest` does not choose this backup." };
+        let text = format!(
+            "{}.{effect} Run `quorate drift` to compare the members",
+            crate::view::terminal::words::verdict(Some(disagreement))
+        );
+        page.row(2, &[cell(Tone::Faint, "result", LABEL)], Tone::Bad, &text);
+    }
 }
 
 pub(crate) fn exported_text(exported: &Exported, style: Style) -> String {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::facts::identity::Disagreement;
 use crate::units::{Bytes, MemberName, Span};
 
 /// Names the subject of a message: `m1 on 10.0.0.11`, `m1 on this machine`, `the whole cluster`.
@@ -108,6 +109,16 @@ pub fn transfer(done: Bytes, total: Option<Bytes>, elapsed: Duration) -> String 
         text.push_str(&format!(", {} left", format_duration(Duration::from_secs((total.0 - done.0) / rate))));
     }
     text
+}
+
+/// Describes how far the members have confirmed a backup.
+pub(in crate::view) fn verdict(disagreement: Option<&Disagreement>) -> String {
+    let Some(Disagreement { members, has_majority }) = disagreement else { return "verified".to_owned() };
+    let differing = crate::plan::base::findings::names_with_verb(members, "has", "have");
+    match has_majority {
+        true => format!("verified, but {differing} other data"),
+        false => format!("not verified, because {differing} other data"),
+    }
 }
 
 #[cfg(test)]

@@ -102,6 +102,7 @@ impl Run {
         self.done(2, 0);
         self.ready(3, 0);
         let backup = Detail::Backup {
+            disagreement: None,
             id: "20260102T150421Z".to_owned(),
             dir: "/srv/prod/.quorate/backups/20260102T150421Z".to_owned(),
             size: Bytes::mebi(41),

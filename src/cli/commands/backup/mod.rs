@@ -216,7 +216,7 @@ fn run(args: &BackupArgs, context: &Context) -> Result<Exit, Failure> {
     screen.show(&Output::Backup { backup: &backup }, |style| {
         unexpected_text(&unexpected, style) + &backups_text(std::slice::from_ref(&backup), style)
     });
-    Ok(Exit::Success)
+    Ok(if backup.disagreement.is_some() { Exit::Found } else { Exit::Success })
 }
 
 /// A backup disrupts no member, so waves and shared hosts do not apply.

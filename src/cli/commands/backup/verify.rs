@@ -19,7 +19,7 @@ use crate::facts::log_damage::DamagedPart;
 use crate::facts::origin::Doubts;
 use crate::plan::preconditions::origin;
 use crate::session::{
-    BackupAccess, BrokenBackup, CommandRule, LATEST, Observer, change_log, doubts_about, latest_backup,
+    BackupAccess, BrokenBackup, CommandRule, LATEST, Observer, change_log, doubts_about, find_latest,
 };
 use crate::spec::model::StoreLocation;
 use crate::units::{Bytes, Hinted, Timestamp, fix, quorate};
@@ -77,8 +77,8 @@ fn latest_id(args: &VerifyArgs, context: &Context) -> Result<String, Failure> {
     let access = BackupAccess { allows_unsigned: args.trust.allow_unsigned, ..BackupAccess::default() };
     let observer = Observer::new(&session).with_access(access);
     let latest =
-        runtime()?.block_on(latest_backup(&observer)).map_err(|error| session_failure(error, &session.cluster))?;
-    Ok(latest.manifest.id)
+        runtime()?.block_on(find_latest(&observer)).map_err(|error| session_failure(error, &session.cluster))?;
+    Ok(latest.backup.manifest.id)
 }
 
 /// Verifies a snapshot file, a backup directory or a backup's URL. Only the URL needs a spec, for the store's endpoint.

@@ -81,6 +81,10 @@ impl<'t, 'w> Task<'t, 'w> {
                 let result = self.copy_data(*size).await;
                 Ok(self.resume_if_failed(result, observer).await)
             }
+            MembershipChange::BackUpData => {
+                let result = self.back_up_data().await;
+                Ok(self.resume_if_failed(result, observer).await)
+            }
             MembershipChange::ForceNewCluster { arguments, .. } => self.force(arguments, observer).await,
             MembershipChange::MoveBack { run } => self.move_back(run, observer).await,
             MembershipChange::Hold => Ok(done(Detail::Nothing)),

@@ -7,10 +7,12 @@ use crate::execute::effects::member::{copy_timeout, describe_death};
 use crate::execute::effects::{done, failed, skipped, stale_voters};
 use crate::execute::gates::observer::Observer;
 use crate::execute::interfaces::environment::SurvivorEditError;
+use crate::execute::interfaces::environment::SurvivorMoment;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::facts::inventory::{Alarm, EtcdFacts};
 use crate::journal::{Detail, EffectResult, FailureCause};
+use crate::plan::model::{FinalBackup, LeftData};
 use crate::plan::model::{MembershipChange, Suspension};
 use crate::runtime::{Aside, CopyRequest, DataPaths, RuntimeError, START_WATCH, StartOutcome};
 use crate::units::{Bytes, MemberId, MemberName, fix, listed, quorate};
@@ -64,6 +66,20 @@ impl Task<'_, '_> {
         let copy = member.host.copy_data_dir(member.site, &request, timeout, &progress).await?;
         member.host.flush_rollback_point(&copy).await?;
         Ok(done(Detail::CopiedAside { path: copy.path, size: copy.size }))
+    }
+
+    /// Takes the place of the copy on a host that has no space for one.
+    pub(super) async fn back_up_data(&self) -> Performed {
+        let performer = self.performer;
+        let order = FinalBackup { of: LeftData::Survivor, version: performer.plan.summary.to.clone() };
+        let taken = performer.world.backups.take_final(&performer.turn(self.step, self.name), &order, None).await?;
+        Ok(match taken {
+            Some(backup) => done(backup.detail.unwrap_or(Detail::Nothing)),
+            None => failed(
+                format!("the database of {} cannot be read", self.name),
+                vec![fix!("choose another member with -from")],
+            ),
+        })
     }
 
     /// Starts the member with `arguments`. Whatever happens, its next start is without them.
@@ -249,7 +265,7 @@ impl Task<'_, '_> {
 
     /// Gives the survivor all that clients hold before any of them can reach it. Returns a failure if it must not be started.
     async fn edit_survivor(&self) -> Option<EffectResult> {
-        match self.edit().await {
+        match self.edit(SurvivorMoment::BeforeStart).await {
             Ok(()) => None,
             Err(SurvivorEditError::Skipped(error)) => {
                 self.performer.notice(format!("{} starts with its own users and raft log: {error}", self.name));
@@ -261,20 +277,22 @@ impl Task<'_, '_> {
 
     /// The forced start has applied the whole log, and the database is closed now. A failure must not keep the cluster down.
     async fn bump_revision(&self) {
-        if let Err(SurvivorEditError::Skipped(error) | SurvivorEditError::Failed(error)) = self.edit().await {
+        if let Err(SurvivorEditError::Skipped(error) | SurvivorEditError::Failed(error)) =
+            self.edit(SurvivorMoment::AfterStart).await
+        {
             self.performer.notice(format!(
                 "restart every client that watches or is logged in, because the revision could not be bumped: {error}"
             ));
         }
     }
 
-    async fn edit(&self) -> Result<(), SurvivorEditError> {
+    async fn edit(&self, moment: SurvivorMoment) -> Result<(), SurvivorEditError> {
         let performer = self.performer;
         if performer.plan.raft_reached.is_none() {
             return Ok(());
         }
         let turn = performer.turn(self.step, self.name);
-        let edited = performer.world.older_data.edit_survivor(&turn, performer.plan.revision_bump()).await?;
+        let edited = performer.world.older_data.edit_survivor(&turn, performer.plan.revision_bump(), moment).await?;
         if edited.is_bumped {
             performer.is_survivor_bumped.set(true);
             performer.notice(format!("the revision is bumped to {}", edited.revision));

@@ -155,8 +155,8 @@ impl Draft {
         new_log((member, cluster.id), self.position, configuration_of(cluster), &self.log.payloads)
     }
 
-    /// Starts etcd on a copy that differs only in its members, so that it needs no peers and contacts none.
-    pub(super) async fn test(&self, tools: &Tools<'_>, scratch: &Path) -> Result<(), ExecuteError> {
+    /// Starts etcd on a copy that differs only in its members, so that it needs no peers and contacts none. Returns its revision.
+    pub(super) async fn test(&self, tools: &Tools<'_>, scratch: &Path) -> Result<Revision, ExecuteError> {
         let alone = backup::lone_cluster();
         let position = self.position;
         let wal = self.wal_of(&alone, MemberId(alone.voters()[0]));

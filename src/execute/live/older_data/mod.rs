@@ -16,6 +16,7 @@ use super::member_files::{all_locations, location_of};
 use crate::backup;
 use crate::erased::CollectMap as _;
 use crate::etcd::StoredCluster;
+use crate::execute::interfaces::environment::SurvivorMoment;
 use crate::execute::interfaces::environment::{EditedData, ExpectedKeys, OlderData, SurvivorEditError, Turn};
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::live::world::World;
@@ -36,7 +37,7 @@ impl OlderData for World {
         let peer_urls =
             action.members.iter().map(|(name, member)| (name.clone(), member.peer_urls.clone())).collect_map();
         let cluster = StoredCluster::new(&peer_urls, &format!("quorate-restore-{id}"));
-        let open = async { Draft::open(backup::copy_database(opened, &self.scratch_dir).await?, cluster).await };
+        let open = async { Draft::open(backup::copy_database(opened, self.copies_dir()?).await?, cluster).await };
         let (draft, today) = tokio::try_join!(open, Today::while_running(self, turn))?;
         self.keep_draft(turn, draft, today).await
     }
@@ -59,6 +60,7 @@ impl OlderData for World {
             .ok_or(ExecuteError::NoDraft)?
             .test(&local_tools(self, &self.cluster.version)?, &self.scratch_dir)
             .await
+            .map(drop)
     }
 
     async fn install_draft(&self, turn: &Turn<'_>, id: &str) -> Result<(), ExecuteError> {
@@ -93,8 +95,13 @@ impl OlderData for World {
         self.draft.lock().await.as_ref().ok_or(ExecuteError::NoDraft)?.expected_keys().await
     }
 
-    async fn edit_survivor(&self, turn: &Turn<'_>, bump: Option<u64>) -> Result<EditedData, SurvivorEditError> {
-        survivor::edit(self, turn, bump).await
+    async fn edit_survivor(
+        &self,
+        turn: &Turn<'_>,
+        bump: Option<u64>,
+        moment: SurvivorMoment,
+    ) -> Result<EditedData, SurvivorEditError> {
+        survivor::edit(self, turn, bump, moment).await
     }
 }
 

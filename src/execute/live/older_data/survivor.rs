@@ -4,26 +4,44 @@ use super::draft::{Draft, Stage};
 use super::own_data::{OwnData, Unapplied};
 use super::today::from_tail;
 use crate::backup;
+use crate::backup::Opened;
 use crate::etcd::Holdings;
+use crate::execute::interfaces::environment::SurvivorMoment;
 use crate::execute::interfaces::environment::{EditedData, SurvivorEditError, Turn};
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::interfaces::event::Event;
+use crate::execute::live::backup_tools::local_tools;
 use crate::execute::live::member_files::{all_locations, location_of, newest_first};
 use crate::execute::live::world::World;
+use crate::facts::identity::DataPosition;
+use crate::facts::raft::RaftPosition;
 use crate::observe::wal;
 use crate::runtime::stored_data::{DataGeneration, DataLocation};
 use crate::units::{ClusterId, MemberName, Revision};
 
-pub(super) async fn edit(world: &World, turn: &Turn<'_>, bump: Option<u64>) -> Result<EditedData, SurvivorEditError> {
-    let unprepared = if world.newer_data.is_some() { SurvivorEditError::Failed } else { SurvivorEditError::Skipped };
+pub(super) async fn edit(
+    world: &World,
+    turn: &Turn<'_>,
+    bump: Option<u64>,
+    moment: SurvivorMoment,
+) -> Result<EditedData, SurvivorEditError> {
+    // Once it has served, it may have writes that the store lacks.
+    let stored = if moment == SurvivorMoment::BeforeStart { world.newer_data.as_ref() } else { None };
+    let unprepared = if stored.is_some() { SurvivorEditError::Failed } else { SurvivorEditError::Skipped };
     let location = location_of(world, turn.member, DataGeneration::InPlace).map_err(unprepared)?;
     let targets = [(turn.member.clone(), location)];
     let mut own = OwnData::read(world, turn, targets.to_vec(), Unapplied::Keep).await.map_err(unprepared)?;
     let of_survivor = own.draft.original_holdings();
-    take_newer_data(world, turn, &mut own, &targets).await.map_err(SurvivorEditError::Failed)?;
+    let of_store = match stored {
+        Some(stored) => {
+            take_newer_data(world, turn, (stored, &mut own), &targets).await.map_err(SurvivorEditError::Failed)?
+        }
+        None => Holdings::default(),
+    };
 
     let mut holdings = own.draft.original_holdings();
     holdings.take_later_accounts(&of_survivor);
+    holdings.take_later_accounts(&of_store);
     take_users_of_others(world, turn.member, own.draft.cluster.id, &mut holdings).await;
     // Writes that etcd has yet to apply must get the revisions that clients have seen, so the bump has to wait for them.
     let bump = if own.draft.log.has_v3_writes() { None } else { bump };
@@ -34,28 +52,47 @@ pub(super) async fn edit(world: &World, turn: &Turn<'_>, bump: Option<u64>) -> R
     Ok(edited)
 }
 
-/// Replaces the survivor's database with that of the store, if that is further.
+/// Replaces the survivor's database with that of the store, if that is further. Returns the holdings of the store.
 async fn take_newer_data(
     world: &World,
     turn: &Turn<'_>,
-    own: &mut OwnData<'_>,
+    (stored, own): (&Opened, &mut OwnData<'_>),
     targets: &[(MemberName, DataLocation)],
-) -> Result<(), ExecuteError> {
-    let Some(opened) = &world.newer_data else { return Ok(()) };
-    let manifest = &opened.kept.manifest;
-    let revision = manifest.v3.as_ref().map(|v3| v3.revision).unwrap_or_default();
-    // Changes of users and leases raise only the raft index.
-    if (revision, manifest.raft_index) <= (own.draft.original_holdings().revision, own.draft.log.end.index) {
-        return Ok(());
+) -> Result<Holdings, ExecuteError> {
+    let copy = backup::copy_database(stored, world.copies_dir()?).await?;
+    let mut newer = Draft::open(copy, own.draft.cluster.clone()).await?;
+    let of_store = newer.original_holdings();
+    let revision = own_revision(world, turn, &mut own.draft, of_store.revision).await?;
+    let position = DataPosition { revision: Some(revision), raft_index: own.draft.log.end.index };
+    if stored.kept.manifest.data_position() <= position {
+        return Ok(of_store);
     }
-    let mut newer =
-        Draft::open(backup::copy_database(opened, &world.scratch_dir).await?, own.draft.cluster.clone()).await?;
     newer.v2_store = std::mem::take(&mut own.draft.v2_store);
     newer.log = std::mem::take(&mut own.draft.log).without_v3_writes();
     own.draft = newer;
     own.send(turn, targets).await?;
-    (turn.events)(Event::notice(format!("{} has the data of {}, up to revision {revision}", turn.member, manifest.id)));
-    Ok(())
+    let id = &stored.kept.manifest.id;
+    (turn.events)(Event::notice(format!("{} has the data of {id}, up to revision {}", turn.member, of_store.revision)));
+    Ok(of_store)
+}
+
+/// Returns a revision that compares with `stored` as the survivor's will, once it has applied its log.
+async fn own_revision(
+    world: &World,
+    turn: &Turn<'_>,
+    draft: &mut Draft,
+    stored: Revision,
+) -> Result<Revision, ExecuteError> {
+    let holdings = draft.original_holdings();
+    // Each entry adds one revision at most.
+    let highest = Revision(holdings.revision.0 + draft.log.payloads.len() as u64);
+    if !draft.log.has_v3_writes() || stored < holdings.revision || stored > highest {
+        return Ok(holdings.revision);
+    }
+    // Only etcd can tell which of them do.
+    let Ok(tools) = local_tools(world, &turn.plan.summary.to) else { return Ok(highest) };
+    draft.edit(holdings, None, RaftPosition::default(), false).await?;
+    draft.test(&tools, &world.scratch_dir).await
 }
 
 /// A member that cannot be the survivor may still have later users. One that cannot be read has none.

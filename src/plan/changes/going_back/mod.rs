@@ -113,7 +113,7 @@ fn data_swap_of<'p>(plan: &'p Plan, name: &MemberName) -> Option<&'p ReplaceActi
     plan.steps().filter_map(|step| step.action.data_replacement()).find(|swap| swap.member == *name)
 }
 
-/// Nobody has those changes, so there is nothing to carry over.
+/// The survivor gets the latest users of any source, but all sources may lack the last changes.
 fn warn_of_lost_users(cluster: &Cluster, findings: &mut Findings) {
     let cure = match cluster.auth {
         Some(_) => {

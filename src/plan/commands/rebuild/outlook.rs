@@ -2,6 +2,7 @@
 
 use super::{NewHost, RebuildInput, prepare};
 use crate::erased::{CollectMap as _, Order as _};
+use crate::facts::identity::{BackupFlaw, KnownBackup};
 use crate::facts::setup::{ClusterSetup, FileContent, MemberSetup};
 use crate::plan::base::findings::Findings;
 use crate::plan::commands::restore::{self, RestoreInput};
@@ -36,6 +37,22 @@ pub(crate) fn of(from: &RestoreInput<'_>, recorded: &ClusterSetup, now: Timestam
         on_empty_hosts: gaps.map(|gap| gap.expected(format!("{expected} on empty hosts"))).collect(),
         kept_elsewhere: Vec::new(),
     }
+}
+
+/// Returns the problem of a backup that no good one follows, if it has a flaw.
+pub(crate) fn flawed(backup: &KnownBackup) -> Option<Problem> {
+    let id = &backup.id;
+    let (what, fix) = match backup.flaw? {
+        BackupFlaw::Damaged => {
+            ("is damaged", fix!("run ", quorate!("backup"), ", and find out what has changed the store"))
+        }
+        BackupFlaw::Contradicted => (
+            "differs from another member's data",
+            fix!("replace the member that has the wrong data, then run ", quorate!("backup")),
+        ),
+    };
+    let observed = format!("backup {id} {what}, and no newer one is good");
+    Some(Problem::new("the newest backup is sound", observed).about("flaw").fix(fix))
 }
 
 /// A backup skips its test restore if only a host has the programs for it, and the controller has no sandbox.

@@ -268,9 +268,9 @@ pub fn check_can_start(input: &Input<'_>, request: &RecoveryRequest, chosen: &Su
     if data.free < DISK_HEADROOM {
         let seen = format!("a start in {} needs {DISK_HEADROOM}, but {} are free", data.path, data.free);
         refuse(PlanRule::DiskData, seen, "free up disk space");
-    } else if !chosen.has_space_for_copy() {
+    } else if !chosen.has_space_for_copy() && !chosen.can_be_backed_up(input) {
         let observed = format!(
-            "no copy of {} is kept, because that needs {} next to it. If the forced start fails, its log may \
+            "no copy of {} is kept, because that needs {} next to it, and no backup can take its place. If the forced start fails, its log may \
              already be rewritten",
             data.path,
             chosen.space_for_copy()
@@ -333,6 +333,7 @@ pub fn could_form_quorum(
     !survey.is_outvoted() || survivors.iter().any(|survivor| !survivor.member.has_process())
 }
 
+/// Only a person knows whether a partition or a broken host will be repaired soon enough.
 pub fn ask_about_intact_quorum(survivors: &[Survivor<'_>], findings: &mut Findings) {
     let names = listed(survivors.iter().map(|survivor| survivor.name().as_str()));
     let fix = if survivors.iter().all(|survivor| survivor.member.has_process()) {

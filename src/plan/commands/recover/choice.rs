@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use super::StartFirst;
 use super::survivor::Survivor;
 use super::{RecoveryRequest, checks};
 use crate::erased::Order as _;
@@ -10,6 +11,8 @@ use crate::facts::survey::Survey;
 use crate::health::traces::is_emptied;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
+use crate::plan::changes::stopped;
+use crate::plan::model::Plan;
 use crate::plan::preconditions::checks::health;
 use crate::plan::preconditions::needs::{Proof, ProofVerdict};
 use crate::plan::rules::PlanRule;
@@ -21,6 +24,8 @@ pub enum Choice<'a> {
     Unproven(MemberName, Proof),
     /// The member that the user names has data only where this run has moved it.
     Retired(MemberName, String),
+    /// A quorum is only stopped, and this plan starts it.
+    Start(Box<Plan>),
 }
 
 /// The declared members, sorted by whether a cluster can be recovered from them.
@@ -84,7 +89,16 @@ pub fn choose<'a>(
         if let Some(choice) = candidates.usable.iter().take(voters.quorum).find_map(unproven) {
             return Some(choice);
         }
-        checks::ask_about_intact_quorum(&candidates.usable, findings);
+        if request.start == StartFirst::Due
+            && request.from.is_none()
+            && let Some(plan) = stopped::plan(input, &request.lost)
+        {
+            return Some(Choice::Start(Box::new(plan)));
+        }
+        let running = candidates.usable.iter().filter(|survivor| survivor.member.has_process()).count();
+        if request.start != StartFirst::Failed || running >= voters.quorum {
+            checks::ask_about_intact_quorum(&candidates.usable, findings);
+        }
     }
     report_proof(input, request, &chosen, findings);
     for (name, why) in candidates.objections.iter().filter(|(name, _)| candidates.is_rejected(name)) {

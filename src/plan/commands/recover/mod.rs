@@ -49,6 +49,17 @@ pub(crate) struct RecoveryRequest {
     pub retired: BTreeMap<MemberName, String>,
     /// This command has moved data back. If that fails its proof, only the user may fall back to older data.
     pub has_moved_back: bool,
+    pub start: StartFirst,
+}
+
+/// Whether to start a quorum that is only stopped, which loses nothing, in place of a recovery.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum StartFirst {
+    Due,
+    /// This command has tried that.
+    Failed,
+    #[default]
+    NotWanted,
 }
 
 /// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
@@ -60,6 +71,9 @@ pub(crate) fn decide(input: &Input<'_>, request: &RecoveryRequest, gathered: &Ga
     let from = plan.survivor().or(plan.moves_back()).cloned();
     let lost = if from.is_some() { request.lost.clone() } else { Vec::new() };
     plan.request.command = Command::Recover { from, lost };
+    if !plan.kind.recovers() {
+        return Ok(plan);
+    }
     going_back::review(&mut plan, input)?;
     going_back::revisions::attach(&mut plan, input, &gathered.watchers)?;
     Ok(plan)
@@ -87,6 +101,7 @@ fn decide_in_place(input: &Input<'_>, request: &RecoveryRequest, gathered: &Gath
                 (survivor.alone(input.cluster), Some(survivor))
             }
             Some(Choice::Unproven(name, proof)) => return Err(NoPlan::Needs(vec![Need::Proof(name, proof)])),
+            Some(Choice::Start(plan)) => return Ok(*plan),
             Some(Choice::Retired(name, run)) => return Ok(plan_move_back(input, &survey, &name, &run)),
             None => return Err(findings.refusals.into()),
         },

@@ -1,13 +1,16 @@
-//! Asks before a recovery gives up writes that the change log or a backup has.
+//! Gives the survivor the data of the change log or of a backup, if that has writes which never reached it.
 
 use super::survivor::Survivor;
-use crate::health::causes::FurthestBackup;
+use crate::facts::identity::KnownBackup;
+use crate::facts::survey::Survey;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
+use crate::plan::changes::going_back::holdings::uses_authentication;
 use crate::plan::preconditions::needs::{Gathered, Need, PlanResult};
 use crate::plan::rules::PlanRule;
-use crate::units::{Fix, Problem, fix, listed};
+use crate::units::Problem;
 
+/// If the store or its data cannot be read, the user decides, because only a person knows whether it is worth waiting for.
 pub fn compare(
     input: &Input<'_>,
     survivor: &Survivor<'_>,
@@ -15,53 +18,50 @@ pub fn compare(
     findings: &mut Findings,
 ) -> PlanResult<()> {
     let name = survivor.name();
-    let backups = match input.inventory.identity.as_ref().and_then(|found| found.backups.as_ref()) {
-        Some(Ok(backups)) => backups,
-        Some(Err(problem)) => {
-            let observed = format!(
-                "a change log or a backup may have writes that {name} lacks, but their store cannot be read: {}",
-                problem.observed
-            );
-            let fix = "make the store readable, and run this command again";
-            findings.rule(PlanRule::LogIsNewer).warn(Problem::observed(observed).fix(fix));
-            return Ok(());
-        }
-        None => return Ok(()),
-    };
-    let Some(furthest) = FurthestBackup::among(backups, input.inventory, survivor.cluster_id) else { return Ok(()) };
-
-    let reported = survivor.member.etcd().and_then(|etcd| etcd.revision);
-    if reported.is_none() {
-        gathered.require([Need::DatabasePosition(name.clone())])?;
+    let Some(found) = input.inventory.identity.as_deref() else { return Ok(()) };
+    if let Some(Err(problem)) = &found.backups {
+        let observed = format!(
+            "a change log or a backup may have writes that {name} lacks, but their store cannot be read: {}",
+            problem.observed
+        );
+        let fix = "make the store readable, and run this command again";
+        findings.rule(PlanRule::LogIsNewer).warn(Problem::observed(observed).fix(fix));
+        return Ok(());
     }
-    let position = match (reported, gathered.database_positions.get(name)) {
-        (Some(revision), _) if revision >= furthest.revision => return Ok(()),
-        (Some(revision), _) => format!("{name} is only at revision {revision}"),
-        (None, Some(database)) if database.revision >= furthest.revision => return Ok(()),
-        (None, Some(database)) => {
-            // A start replays the entries that the database lacks, and each of them adds one revision at most.
-            let unapplied = survivor.commit.0.saturating_sub(database.applied.0);
-            let revision = database.revision;
-            match unapplied {
-                0 => format!("{name} is only at revision {revision}"),
-                _ => format!("{name} is at a revision between {revision} and {}", revision.0.saturating_add(unapplied)),
-            }
-        }
-        (None, None) => format!("the revision of {name} cannot be read"),
+    let is_comparable = |stored: &&KnownBackup| {
+        stored.cluster_id == survivor.cluster_id && found.record.as_ref().is_none_or(|own| own.is_current(stored))
     };
-    let problem = Problem::observed(format!("{furthest}, but {position}")).fix(restore_instead(input, &furthest));
-    findings.rule(PlanRule::LogIsNewer).warn(problem);
+    let Some(stored) = found.latest().filter(is_comparable) else { return Ok(()) };
+    let Some(revision) = stored.revision else { return Ok(()) };
+
+    let mut own = survivor.member.etcd().and_then(|etcd| etcd.revision);
+    if own.is_none() {
+        gathered.require([Need::DatabaseRevision(name.clone())])?;
+        own = gathered.database_revisions.get(name).copied();
+    }
+    // A change of users raises only the raft index.
+    let may_have_other_users = stored.raft_index > survivor.commit
+        && uses_authentication(input.cluster, &Survey::from_inventory(input.inventory));
+    let lead = match own {
+        Some(own) if own < revision => format!("reaches revision {revision}, but the database of {name} only {own}"),
+        None => format!("reaches revision {revision}, and the revision of {name} cannot be read"),
+        Some(_) if stored.raft_index > survivor.commit => format!("may have later users or leases than {name}"),
+        Some(_) => return Ok(()),
+    };
+    let source = if stored.is_moment { "the change log".to_owned() } else { format!("backup {}", stored.id) };
+    gathered.require([Need::StoredData(stored.id.clone())])?;
+    match gathered.unopened.get(&stored.id) {
+        None => {
+            findings.warnings.retain(|note| !note.is(PlanRule::RecoveryLosesWrites));
+            findings.rule(PlanRule::RecoveryLosesWrites).warn(format!(
+                "{source} {lead}. {name} gets the newer data of the two, and any later write is lost, even if acknowledged"
+            ));
+        }
+        Some(_) if own >= Some(revision) && !may_have_other_users => {}
+        Some(why) => {
+            let observed = format!("{source} {lead}. It cannot be used: {}", why.observed);
+            findings.rule(PlanRule::LogIsNewer).warn(Problem::observed(observed).fixes(why.fixes.clone()));
+        }
+    }
     Ok(())
-}
-
-/// Unlike a recovery, a restore needs the hosts of all declared members.
-fn restore_instead(input: &Input<'_>, furthest: &FurthestBackup<'_>) -> Fix {
-    let declared = input.cluster.members.iter().filter_map(|member| input.inventory.member(&member.name));
-    let unreachable: Vec<&str> =
-        declared.filter(|view| view.host.known().is_none()).map(|view| view.name.as_str()).collect();
-    if unreachable.is_empty() {
-        return fix!("To keep those writes, run ", furthest.restore_command());
-    }
-    let edit = format!("set a new `address` or state = \"absent\" for {}", listed(unreachable));
-    fix!("To keep those writes, {edit}, and run ", furthest.restore_command())
 }

@@ -33,6 +33,10 @@ pub fn with_forced_start(
         let size = rollback_point_size(survivor.facts);
         let why = "a forced start rewrites its log, so the original is kept";
         steps.push(Step::membership(name, MembershipChange::CopyAside { size }, why).takes(estimate::transfer(size)));
+    } else if survivor.can_be_backed_up(input) {
+        let why = "a forced start rewrites its data, and its host has no space for a copy";
+        let size = survivor.facts.data_dir.db_size.unwrap_or_default();
+        steps.push(Step::membership(name, MembershipChange::BackUpData, why).takes(estimate::transfer(size)));
     }
     let survey = Survey::from_inventory(input.inventory);
     let others = retirements.iter().filter_map(|step| survey.member(step.membership_change()?.0));

@@ -6,6 +6,7 @@ use crate::facts::survey::SurveyedMember;
 use crate::facts::url_list;
 use crate::health::capacity::DISK_HEADROOM;
 use crate::knowledge::{Feature, Knowledge};
+use crate::plan::base::input::Input;
 use crate::plan::changes::membership::joining::{all_as_flags, instead_of_config_file, split_urls};
 use crate::plan::changes::membership::trial::Existing;
 use crate::plan::preconditions::checks::hosts::rollback_point_size;
@@ -109,6 +110,14 @@ impl<'a> Survivor<'a> {
     pub fn has_space_for_copy(&self) -> bool {
         let data = &self.facts.data_dir;
         data.beside.map_or(data.free, |beside| beside.free) >= self.space_for_copy()
+    }
+
+    /// A backup of its files needs the store, and has no v2 keys.
+    pub fn can_be_backed_up(&self, input: &Input<'_>) -> bool {
+        let is_store_down =
+            input.inventory.identity.as_ref().is_some_and(|found| matches!(found.backups, Some(Err(_))));
+        let has_v2_keys = self.member.etcd().is_some_and(|etcd| etcd.v2_keys > Some(0));
+        self.facts.data_dir.db_size.is_some() && !is_store_down && !has_v2_keys
     }
 
     pub fn space_for_copy(&self) -> Bytes {

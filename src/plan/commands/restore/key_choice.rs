@@ -19,15 +19,24 @@ pub(crate) struct KeyChoice {
     pub puts: Vec<ConditionalPut>,
 }
 
-/// Chooses the keys to write.
-pub(crate) fn choose(wanted: &Keys, current: &Keys, leases: &BTreeMap<i64, i64>, overwrites: bool) -> KeyChoice {
+/// Chooses the keys to write. `leases` has those that still exist, or is `None` if no leased key is wanted: a lock that its holder has
+/// released would belong to that client again, which would never release it a second time.
+pub(crate) fn choose(
+    wanted: &Keys,
+    current: &Keys,
+    leases: Option<&BTreeMap<i64, i64>>,
+    overwrites: bool,
+) -> KeyChoice {
     let mut diff =
         KeyDiff { newer: current.keys().filter(|key| !wanted.contains_key(*key)).count(), ..KeyDiff::default() };
     let mut written = Vec::new();
     for record @ Record { key, value, lease, .. } in wanted.values() {
         match current.get(key) {
             Some(now) if now.value == *value && now.lease == *lease => diff.equal += 1,
-            _ if *lease != 0 && !leases.contains_key(lease) => diff.lease_gone.add(key),
+            _ if *lease != 0 && leases.is_some_and(|leases| !leases.contains_key(lease)) => diff.lease_gone.add(key),
+            _ if *lease != 0 && leases.is_none() => diff.leased.add(key),
+            // Its holder would lose it.
+            Some(now) if now.lease != 0 && leases.is_none() => diff.leased.add(key),
             Some(_) if !overwrites => diff.differ.add(key),
             Some(now) => {
                 diff.overwrite.add(key);

@@ -80,8 +80,8 @@ pub(crate) fn decide(input: &Input<'_>, restore: &KeyRestore, effects: &KeyEffec
 }
 
 fn check(KeyRestore { diff, filter, source, .. }: &KeyRestore, findings: &mut Findings) {
-    let KeyDiff { create, overwrite, differ, lease_gone, equal, .. } = diff;
-    if create.count + overwrite.count + differ.count + lease_gone.count + equal == 0 {
+    let KeyDiff { create, overwrite, differ, lease_gone, leased, equal, .. } = diff;
+    if create.count + overwrite.count + differ.count + lease_gone.count + leased.count + equal == 0 {
         let options: Vec<String> = filter.options().collect();
         findings.rule(PlanRule::KeysRestorable).refuse(
             Problem::observed(format!("no key matches {} at revision {}", options.join(" "), source.revision))
@@ -94,6 +94,10 @@ fn check(KeyRestore { diff, filter, source, .. }: &KeyRestore, findings: &mut Fi
     }
     if differ.count > 0 {
         let text = format!("keys that have changed since are left as they are, unless you add -overwrite: {differ}");
+        findings.rule(PlanRule::KeysSkipped).warn(text);
+    }
+    if leased.count > 0 {
+        let text = format!("keys with a lease may be locks, and are skipped unless you add -restore-leases: {leased}");
         findings.rule(PlanRule::KeysSkipped).warn(text);
     }
     if lease_gone.count > 0 {

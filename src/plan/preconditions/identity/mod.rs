@@ -58,7 +58,7 @@ pub(crate) fn check_creation(input: &Input<'_>, is_new_cluster: bool) -> Result<
     }
     let name = &input.cluster.name;
     let stored = found.stored_clusters();
-    let restore = match found.best_backup() {
+    let restore = match found.latest() {
         Some(backup) => fix!("to bring its data back, run ", quorate!("restore", backup.id)),
         None if found.record.is_none() && stored.len() > 1 => Fix::from(format!(
             "several clusters have that name: {}. To bring one back, pin its `identity` in the cluster block",
@@ -105,7 +105,7 @@ pub(crate) fn check_source(inventory: &Inventory, source: &KnownBackup) -> Resul
         .zip(source.record.as_ref())
         .is_some_and(|(own, then)| own.history_started_at == then.history_started_at);
     if source.follows_loss() && is_of_same_history {
-        let earlier = found.best_backup().map_or("BACKUP", |backup| &backup.id);
+        let earlier = found.latest().map_or("BACKUP", |backup| &backup.id);
         let problem = Problem::observed(format!("{} is from after the cluster lost its data", source.id))
             .expected("a restore must bring the lost data back, unless the loss has been accepted")
             .fix(fix!("for the data from before the loss, run ", quorate!("restore", earlier)));

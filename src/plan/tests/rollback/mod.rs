@@ -42,7 +42,6 @@ pub fn rollback_of(case: Situation) -> RollbackCase {
         backups: BTreeMap::new(),
         asked: RollbackRequest::default(),
         is_unproved: false,
-        skips_backup: false,
         releases: Vec::new(),
     }
 }
@@ -98,7 +97,14 @@ impl RollbackCase {
         };
         let runs = self.last.as_slice();
         let backups = &self.backups;
-        plan_rollback(&RollbackInput { input, runs, backups, asked: &self.asked, is_unproved: self.is_unproved })
+        plan_rollback(&RollbackInput {
+            skips_backup: false,
+            input,
+            runs,
+            backups,
+            asked: &self.asked,
+            is_unproved: self.is_unproved,
+        })
     }
 
     #[track_caller]

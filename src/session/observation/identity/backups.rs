@@ -1,6 +1,6 @@
 //! Keeps a cluster to its own backups and change log, in a store that it shares with others of its name.
 
-use crate::backup::{Manifest, Repository, StoredBackup};
+use crate::backup::{Manifest, StoredBackup};
 use crate::facts::identity::{BranchBasis, IdentityRecord, Ownership};
 use crate::health::identity::checks::describe_branch;
 use crate::plan::base::findings::Findings;
@@ -49,7 +49,7 @@ impl Observer<'_> {
     }
 
     pub(in crate::session) fn stored_records(&self) -> Result<StoredRecords, SessionError> {
-        let backups = BackupsByName::in_listing(self.cluster, Repository::of(&self.cluster.backup).list()?)?;
+        let backups = BackupsByName::read(self.cluster, self.state)?;
         Ok(StoredRecords { backups, published: self.branches_by_name().records(&self.store.trust())? })
     }
 

@@ -30,6 +30,7 @@ pub fn changes(KeyRestore { source, diff, .. }: &KeyRestore) -> Vec<(&'static st
         (diff.equal, "equal"),
         (diff.differ.count, "changed since"),
         (diff.newer, "created since"),
+        (diff.leased.count, "with a lease"),
         (diff.lease_gone.count, "without their lease"),
     ];
     let left: Vec<String> = left

@@ -104,6 +104,9 @@ pub(super) fn describe(plan: &Plan, action: &MembershipAction) -> Description {
         MembershipChange::DisarmCorrupt { .. } => {
             ("disarm", "disarm the CORRUPT alarm".to_owned(), format!("the CORRUPT alarm, through {member}"))
         }
+        MembershipChange::BackUpData => {
+            ("backup", format!("back up the data of {member} from its files"), format!("{member}: its files"))
+        }
         MembershipChange::CopyAside { size } => {
             ("copy", format!("copy the data of {member} aside"), format!("{member}: its data, {size}"))
         }

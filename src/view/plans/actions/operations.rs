@@ -157,6 +157,7 @@ fn of_membership(change: &MembershipChange) -> OperationText {
             text("trial start", "start it as an empty cluster of one on free ports, until it serves")
         }
         MembershipChange::MoveBack { .. } => text("move back", "stop it, and move its data back"),
+        MembershipChange::BackUpData => text("backup", "back up its data"),
         MembershipChange::CopyAside { .. } => text("copy", "copy its data"),
         MembershipChange::ForceNewCluster { .. } => text("forced start", "start it once with force-new-cluster"),
         MembershipChange::Hold => text("pause", "pause"),
