@@ -16,8 +16,7 @@ use super::history::Head;
 use super::holdings::Holdings;
 use super::snapshot_db::{META_BUCKET, SCHEDULED_COMPACTION, SnapshotDb, position};
 use super::stored_cluster::StoredCluster;
-use crate::facts::raft::RaftPosition;
-use crate::units::Revision;
+use crate::units::{RaftPosition, Revision};
 
 /// What a database is to have.
 pub(crate) struct DatabaseEdit<'a> {

@@ -9,8 +9,7 @@ use super::bolt::{BoltError, field};
 use super::holdings::Entries;
 use super::snapshot_db::{META_BUCKET, SnapshotDb};
 use crate::erased::Order as _;
-use crate::facts::raft::RaftPosition;
-use crate::units::{ClusterId, MemberId, MemberName, RaftIndex, RaftTerm};
+use crate::units::{ClusterId, MemberId, MemberName, RaftIndex, RaftPosition, RaftTerm};
 
 const MEMBERS: &[u8] = b"members";
 const REMOVED_MEMBERS: &[u8] = b"members_removed";

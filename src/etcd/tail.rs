@@ -18,8 +18,7 @@ use super::snapshot_db::{
     revision_of,
 };
 use super::stored_cluster::applied_position;
-use crate::facts::raft::RaftPosition;
-use crate::units::Revision;
+use crate::units::{RaftPosition, Revision};
 
 /// Some pages of a database that does not change. A read fails with [`BoltError::Unfetched`] until it has all that it needs.
 pub(crate) struct PartialDatabase {

@@ -6,14 +6,15 @@ use super::inventory::{HostFacts, OptionFact};
 use super::member::{self, Declared};
 use super::probe_output::{File, ProbeOutput};
 use super::records::RecordError;
-use super::wal::format::{Scan, ScanProgress};
+use super::wal::format::new_log::{KeptEntries, TailScan};
+use super::wal::format::{FileScan as _, Scan, ScanProgress};
 use super::{access, certificates, facts, records};
 use crate::formats::options::Sources;
 use crate::formats::{config_file, systemd};
 use crate::fuzzing::assert_no_control_chars;
 use crate::knowledge::Knowledge;
 use crate::spec::model::{ClientAccess, Member, Runtime};
-use crate::units::{Timestamp, Version, is_secret};
+use crate::units::{RaftIndex, Timestamp, Version, is_secret};
 
 const NOW: Timestamp = Timestamp::from_utc(jiff::civil::datetime(2026, 11, 21, 12, 0, 0, 0));
 pub const NONCE: &str = "n";
@@ -47,6 +48,10 @@ pub fn wal(bytes: &[u8]) {
         scan.feed(second);
     }
     assert!(scan.pending() <= bytes.len());
+
+    let mut tail = TailScan::new(KeptEntries { v2_after: Some(RaftIndex(0)), v3_after: Some(RaftIndex(0)) });
+    tail.feed(bytes);
+    assert!(tail.result().is_none_or(|tail| tail.payloads.concat().len() <= bytes.len()));
 }
 
 /// Parses an etcd config file.

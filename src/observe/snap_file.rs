@@ -9,8 +9,8 @@ use serde_json::{Map, Value, json};
 
 use crate::erased::json;
 use crate::etcd::StoredCluster;
-use crate::facts::raft::{RaftMembers, RaftPosition, Roles};
-use crate::units::{MemberId, RaftIndex, RaftTerm};
+use crate::facts::raft::{RaftMembers, Roles};
+use crate::units::{MemberId, RaftIndex, RaftPosition, RaftTerm};
 
 /// `snappb.Snapshot`.
 #[derive(Clone, PartialEq, prost::Message)]

@@ -9,14 +9,12 @@ use crate::backup::{Assembled, BackupFile, Examined, ExaminedV3, Packed, Progres
 
 use crate::etcd::EtcdError;
 use crate::execute::ExecuteError;
-use crate::execute::interfaces::environment::SurvivorMoment;
-use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, VerifiedBackup};
 use crate::execute::interfaces::environment::{
-    EditedData, ExpectedKeys, OlderData, SurvivorEditError, Turn, WholeBackup,
+    Backups, EditedData, ExpectedKeys, OlderData, OpenBackup, StoredBackup, SurvivorEditError, SurvivorMoment, Turn,
+    VerifiedBackup, WholeBackup,
 };
 use crate::journal::Detail;
-use crate::plan::model::{BackupAction, Plan, RestoreAction};
-use crate::plan::model::{CarryOver, FinalBackup};
+use crate::plan::model::{BackupAction, CarryOver, FinalBackup, Plan, RestoreAction};
 use crate::sim::bridge::{ActiveRun, Bridge};
 use crate::sim::etcd::{key_digest, v2_tree};
 use crate::sim::mutation::Mutation;
@@ -200,7 +198,10 @@ impl SimBackups<'_> {
     /// Returns what an edit makes of the seed's backup. The model leaves the members' own data as it is, which is the harder case
     /// for the order in which they start.
     fn edited(&self, plan: &Plan) -> EditedData {
-        let saved = self.examined.as_ref().and_then(|examined| examined.v3.as_ref()).filter(|_| plan.kind.restores());
+        let saved = match &self.examined {
+            Some(examined) if plan.kind.restores() => examined.v3.as_ref(),
+            _ => None,
+        };
         let bump = saved.and(plan.revision_bump());
         let revision = Revision(saved.map_or(0, |v3| v3.revision.0) + bump.unwrap_or(0));
         EditedData { revision, is_bumped: bump.is_some(), has_other_holdings: false }
@@ -239,7 +240,10 @@ impl OlderData for SimBackups<'_> {
     async fn carry_over(&self, turn: &Turn<'_>, id: &str, order: &CarryOver) -> Result<EditedData, ExecuteError> {
         self.work().await;
         let edited = self.edited(turn.plan);
-        for name in order.members.keys().filter(|_| turn.plan.kind.restores()) {
+        if !turn.plan.kind.restores() {
+            return Ok(edited);
+        }
+        for name in order.members.keys() {
             self.bridge.instruction().await;
             self.bridge.world(|world| {
                 let staged = number_of(world, name).map(|no| &mut world.members[no].replacement.staged);

@@ -23,6 +23,7 @@ mod names;
 mod paths;
 mod permission;
 mod problem;
+mod raft_position;
 mod rule;
 mod secrets;
 pub(crate) mod sensitive;
@@ -49,6 +50,7 @@ pub(crate) use names::{ClusterName, MemberName, NameError, is_account_name, opti
 pub(crate) use paths::{absolute, has_extension, is_below, looks_like_url};
 pub(crate) use permission::{Access, KeyRange, Permission};
 pub(crate) use problem::Problem;
+pub use raft_position::RaftPosition;
 pub use rule::RuleKind;
 pub(crate) use rule::{Grade, Rule, RuleId, rules};
 pub use secrets::{HIDDEN, is_secret, without_credentials, without_secrets};

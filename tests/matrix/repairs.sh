@@ -30,7 +30,7 @@ choose_repair() {
     add_to_spec "member \"$host\" {\n    address = \"$(address_of "$host")\"\n    state = \"absent\"\n  }"
   done
   if loses_quorum; then
-    REPAIR=(recover -auto-approve -accept=revisions-go-back "${GONE[@]/#/-lost=}")
+    REPAIR=(recover -auto-approve "${GONE[@]/#/-lost=}")
     # With room on their disks, the members could also be started.
     [[ $FAULT != disk-full* ]] || REPAIR+=(-accept=quorum-has-data)
   else

@@ -105,7 +105,7 @@ recover_from_last_pod() {
   damage_pod 0 "$2"
   damage_pod 1 "$2"
   wait_for 90 "status suggests a recovery" status_has " recover"
-  run_expect 0 quorate recover -auto-approve -accept=revisions-go-back
+  run_expect 0 quorate recover -auto-approve
   assert_settled 3 "$1"
   assert_eq "$(pod_etcdctl "$SET-0" get survives --print-value-only)" yes "the recovered key"
 }

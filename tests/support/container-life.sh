@@ -116,7 +116,7 @@ changes_members() {
   log "recover"
   crash_for_good h1
   crash_for_good h3
-  run_expect 0 quorate recover -auto-approve -accept=revisions-go-back
+  run_expect 0 quorate recover -auto-approve
   run_expect 0 quorate plan -detailed-exitcode
   run_expect 0 lab_etcdctl endpoint health
   assert_eq "$(lab_etcdctl get --print-value-only fruit)" apple "the recovered value"

@@ -11,8 +11,7 @@ use super::limits::{MAX_DATA_SIZE, MAX_RECORD_SIZE, MAX_SETUP_SIZE};
 use super::setup_files::SetupFiles;
 use crate::backup::error::BackupError;
 use crate::etcd::{KeyDigest, snapshot};
-use crate::facts::identity::Disagreement;
-use crate::facts::identity::IdentityRecord;
+use crate::facts::identity::{Disagreement, IdentityRecord};
 use crate::spec::model::Verify;
 use crate::store::{Stamp, bounded, if_exists};
 use crate::units::{

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::manifest::StoredBackup;
-use crate::facts::identity::newest_sound;
-use crate::facts::identity::{IdentityRecord, KnownBackup};
+use crate::facts::identity::{IdentityRecord, KnownBackup, newest_sound};
 use crate::spec::model::Retention;
 use crate::units::Timestamp;
 

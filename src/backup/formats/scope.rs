@@ -1,8 +1,7 @@
 //! Which backups in a store are a cluster's own. Several clusters may have its name.
 
 use super::manifest::{Listing, Manifest, StoredBackup};
-use crate::facts::identity::BackupFlaw;
-use crate::facts::identity::{IdentityRecord, KnownBackup, Ownership};
+use crate::facts::identity::{BackupFlaw, IdentityRecord, KnownBackup, Ownership};
 use crate::spec::model::BackupPolicy;
 use crate::units::{BranchId, ClusterName};
 

@@ -17,8 +17,7 @@ use crate::backup::taking::test_restore::{Start, TestRestore};
 use crate::backup::taking::v3::TRAILER_SIZE;
 use crate::erased::tasks;
 use crate::etcd::{BoltError, StoredCluster};
-use crate::units::Revision;
-use crate::units::{Bytes, Hasher};
+use crate::units::{Bytes, Hasher, Revision};
 
 /// Copies the database of the backup's snapshot to `scratch`. It is verified on the way, because the file may not be Quorate's own, and
 /// a nightly job may have replaced it since the plan.

@@ -17,8 +17,7 @@ use crate::backup::formats::archive::{self, Contents, PACKED_LIMIT};
 use crate::backup::formats::directory;
 use crate::backup::formats::manifest::{Check, V2_ARCHIVE, V2Content};
 use crate::etcd::{Client, Consistency, EtcdError, V2Tree};
-use crate::host::Host;
-use crate::host::{Command, Output, Privilege};
+use crate::host::{Command, Host, Output, Privilege};
 use crate::spec::model::Verify;
 use crate::units::{Bytes, Hasher, Sha256};
 

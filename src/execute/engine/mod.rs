@@ -11,8 +11,7 @@ use std::collections::BTreeSet;
 
 pub(super) use self::failures::can_roll_back;
 use self::failures::{GateFailureDetails, undo_gates};
-use crate::journal::FailureCause;
-use crate::journal::{EffectResult, Ending, Entry, GateStage};
+use crate::journal::{EffectResult, Ending, Entry, FailureCause, GateStage};
 use crate::plan::model::{
     Action, ClusterOp, Gate, MemberAction, MembershipChange, Operation, Plan, Step, StepId, TurnOp,
 };

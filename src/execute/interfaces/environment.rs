@@ -9,12 +9,12 @@ use async_trait::async_trait;
 use futures_util::future::LocalBoxFuture;
 use parking_lot::Mutex;
 
-use crate::backup::MemberHashes;
-use crate::backup::{Assembled, BackupFile, Examined, Progress};
+use crate::backup::{Assembled, BackupFile, Examined, MemberHashes, Progress};
 use crate::clock::Clock;
 use crate::erased::CollectMap as _;
-use crate::etcd::{Client, Comparison, ConditionalPut, EtcdAdmin, KeyDigest, PageMismatch};
-use crate::etcd::{KeysHash, Metrics, Record, ReplicaProgress};
+use crate::etcd::{
+    Client, Comparison, ConditionalPut, EtcdAdmin, KeyDigest, KeysHash, Metrics, PageMismatch, Record, ReplicaProgress,
+};
 use crate::execute::interfaces::availability::{Answers, Away, Quiet, Stalled};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
@@ -25,10 +25,9 @@ use crate::journal::{Detail, Entry, Line};
 use crate::knowledge::Knowledge;
 use crate::observe::QuickOptions;
 use crate::plan::model::{
-    BackupAction, CertificateAction, Certification, CreateAction, HookCall, InstallAction, Neighbor, Plan, Reboot,
-    ReleasePin, RestoreAction, Step, StepId,
+    BackupAction, CarryOver, CertificateAction, Certification, CreateAction, FinalBackup, HookCall, InstallAction,
+    Neighbor, Plan, Reboot, ReleasePin, RestoreAction, Step, StepId,
 };
-use crate::plan::model::{CarryOver, FinalBackup};
 use crate::runtime::data_move::DataMover;
 use crate::runtime::{MemberHost, MemberRuntime, Room, Site, StopOutcome};
 use crate::spec::model::Cluster;

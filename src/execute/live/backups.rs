@@ -11,16 +11,13 @@ use crate::backup::{
     Assembled, Assembly, BackupError, LiveMember, Occasion, Progress, Repository, Request, Source, Tools, V2Part,
     V3Compare, V3Part, assemble, packed_set, removed_members, verify_file,
 };
-use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, VerifiedBackup};
-use crate::execute::interfaces::environment::{Turn, WholeBackup};
+use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, Turn, VerifiedBackup, WholeBackup};
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::live::backup_tools::{detail_of, listens_on, local_release, local_tools, purpose_of};
 use crate::execute::live::world::{RestoreWorld, World};
 use crate::observe::declared_login;
 use crate::plan::base::layout;
-use crate::plan::model::FinalBackup;
-use crate::plan::model::Kind;
-use crate::plan::model::{BackupAction, FileSource, InstallAction, Plan, RestoreAction};
+use crate::plan::model::{BackupAction, FileSource, FinalBackup, InstallAction, Kind, Plan, RestoreAction};
 use crate::runtime::installation::MemberInstallation;
 use crate::spec::model::Verify;
 use crate::state::MaintenanceRecord;

@@ -12,12 +12,11 @@ use crate::execute::interfaces::environment::Turn;
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::interfaces::event::Event;
 use crate::execute::live::world::World;
-use crate::facts::raft::RaftPosition;
 use crate::host::Host;
 use crate::observe::data_check::{self, ReadError};
 use crate::runtime::stored_data::{DataGeneration, DataLocation, DatabaseBlocks, read_blocks};
 use crate::runtime::{Refusal, RuntimeError};
-use crate::units::{Bytes, MemberName};
+use crate::units::{Bytes, MemberName, RaftPosition};
 
 /// The most that one request reads. Its response is text, and has a limit.
 const MAX_READ: Bytes = Bytes::mebi(8);

@@ -31,9 +31,9 @@ use crate::etcd::{Comparison, KeyDigest, PageMismatch, SnapshotDb, compare_membe
 use crate::etcd::{KeysHash, ReplicaProgress, SnapshotSpace, hash_replicas};
 use crate::execute::driver::{RunRecords, StopSignal, drive};
 use crate::execute::effects::member::copy_timeout;
-use crate::execute::interfaces::environment::Links;
 use crate::execute::interfaces::environment::{
-    Environment, Events, HostWork, JournalWriter, LinkState, MemberHandle, MovingMember, Observer, Turn, TurnMoment,
+    Environment, Events, HostWork, JournalWriter, LinkState, Links, MemberHandle, MovingMember, Observer, Turn,
+    TurnMoment,
 };
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;

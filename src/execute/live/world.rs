@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use crate::backup::PartDir;
-use crate::backup::{Examined, Opened};
+use crate::backup::{Examined, Opened, PartDir};
 use crate::erased::CollectMap as _;
 use crate::etcd::Client;
 use crate::execute::interfaces::availability::Quiet;

@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::BackupFlaw;
-use super::KeySample;
 use super::lineage::{BranchPoint, Settlement};
+use super::{BackupFlaw, KeySample};
 use crate::facts::urls::is_same_place;
 use crate::units::{BranchId, ClusterId, ClusterIdentity, ClusterName, RaftIndex, Revision, Span, Timestamp};
 

@@ -7,11 +7,10 @@ use crate::facts::identity::{
     DataDoubt, DataVerdict, IdentityRecord, KeySample, KnownMember, Likeness, Loss, Position,
 };
 use crate::facts::inventory::{EtcdFacts, ListedMember};
-use crate::facts::raft::RaftPosition;
 use crate::facts::survey::SurveyedMember;
 use crate::facts::urls::is_same_place;
 use crate::health::member_list::newest;
-use crate::units::{BranchId, Bytes};
+use crate::units::{BranchId, Bytes, RaftPosition};
 
 /// Reading the first keys walks the member's whole index, and writes wait meanwhile. Up to these limits, that is some
 /// milliseconds.

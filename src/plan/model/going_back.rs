@@ -7,10 +7,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use super::MemberReplacement;
-use super::{Action, ClusterOp, Kind, MembershipAction, MembershipChange, Operation, Plan};
-use crate::units::Version;
-use crate::units::{MemberName, Revision, Timestamp};
+use super::{Action, ClusterOp, Kind, MemberReplacement, MembershipAction, MembershipChange, Operation, Plan};
+use crate::units::{MemberName, Revision, Timestamp, Version};
 use std::collections::BTreeMap;
 
 /// What older data gets from today's cluster before it serves.
@@ -251,6 +249,12 @@ impl Plan {
             ClusterOp::CarryOver(carry) => Some(&**carry),
             _ => None,
         })
+    }
+
+    /// Whether it promises a bump to data that it stages, but has no step for that, as the plans of 0.5.0 do.
+    pub(crate) fn lacks_carry_over(&self) -> bool {
+        let stages_data = self.cluster_ops().any(|operation| matches!(operation, ClusterOp::ReadyData { .. }));
+        stages_data && self.revision_bump().is_some() && self.carry_over().is_none()
     }
 
     pub(crate) fn has_final_backup(&self) -> bool {

@@ -149,7 +149,7 @@ pub struct Plan {
     pub(crate) carry: Option<Box<Carry>>,
     /// The highest raft index and term that the cluster is known to have reached, if the plan gives it a new log.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) raft_reached: Option<crate::facts::raft::RaftPosition>,
+    pub(crate) raft_reached: Option<crate::units::RaftPosition>,
     /// Set if the plan builds a copy of another cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) copy: Option<Box<CopyPlan>>,

@@ -12,8 +12,7 @@ use crate::plan::preconditions::past_changes::PastChanges;
 use crate::plan::preconditions::provenance::Provenance;
 use crate::plan::rules::PlanRule;
 use crate::site::Trial;
-use crate::units::Revision;
-use crate::units::{MemberId, MemberName, Version};
+use crate::units::{MemberId, MemberName, Revision, Version};
 
 /// Releases, by version and architecture.
 pub(crate) type Releases = BTreeSet<(Version, String)>;

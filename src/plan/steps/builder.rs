@@ -4,9 +4,9 @@ use crate::facts::survey::Survey;
 use crate::health::cluster::is_cheap_member;
 use crate::plan::base::estimate;
 use crate::plan::model::{
-    Action, ClusterOp, Gate, MemberAction, MembershipAction, MembershipChange, Moment, Replacement, Step, StepId, Undo,
+    Action, CarryOver, ClusterOp, FinalBackup, Gate, LeftData, MemberAction, MembershipAction, MembershipChange,
+    Moment, Replacement, Step, StepId, Undo,
 };
-use crate::plan::model::{CarryOver, FinalBackup, LeftData};
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
 use crate::spec::model::{Cluster, Rollout};
 use crate::units::Bytes;

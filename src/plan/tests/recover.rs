@@ -6,10 +6,8 @@ use crate::facts::identity::{BranchBasis, DataVerdict, Identification, IdentityV
 use crate::facts::inventory::NextStart;
 use crate::facts::log_end::LogEnd;
 use crate::plan::commands::recover;
-use crate::plan::commands::recover::RecoveryRequest;
-use crate::plan::commands::recover::StartFirst;
-use crate::plan::model::{Action, ClusterOp};
-use crate::plan::model::{Plan, Refusal};
+use crate::plan::commands::recover::{RecoveryRequest, StartFirst};
+use crate::plan::model::{Action, ClusterOp, Plan, Refusal};
 use crate::plan::preconditions::needs::{Gathered, Need, NoPlan, PlanResult, Proof, ProofVerdict};
 use crate::plan::testing::member_id;
 use crate::units::{ClusterId, Problem, RaftIndex, Revision};

@@ -57,6 +57,7 @@ print_part() { # OFFSET SIZE
 print_log() { # OFFSET
     from_file "$input" tail -c "+$(($1 + 1))" || return
     size=$(($(stat -c %s -- "$input") - $1))
+    # check-scripts: it extends standard output
     [ "$size" -ge 64000000 ] || { dd if=/dev/null bs=1 seek="$((63999999 - size))" conv=notrunc 2>/dev/null && printf '\0'; }
 }
 

@@ -14,6 +14,7 @@ main() {
 print_blocks() { # [FIRST COUNT]...
     position=0
     while [ $# -gt 0 ]; do
+        # check-scripts: it reads standard input
         dd bs="$block_size" skip="$(($1 - position))" count="$2" 2>/dev/null || return
         position=$(($1 + $2))
         shift 2

@@ -16,12 +16,10 @@ use crate::plan::preconditions::identity::Intent;
 use crate::plan::preconditions::needs::{Gathered, Need};
 use crate::runtime::{find_retired, member_runtime};
 use crate::session::base::{Events, SessionError};
-use crate::session::observation::Observer;
-use crate::session::observation::{Live, Scope};
+use crate::session::observation::{Live, Observer, Scope};
 use crate::session::planning::{Planned, Planner, check_ca_of_new_members, host_and_site};
 use crate::spec::model::{Cluster, Toggle};
-use crate::units::MemberName;
-use crate::units::{Hinted as _, Problem, Version};
+use crate::units::{Hinted as _, MemberName, Problem, Version};
 
 const CRASH_LOOP_RETRIES: usize = 3;
 

@@ -27,8 +27,7 @@ use crate::session::base::{Events, SessionError};
 use crate::session::change::run;
 use crate::session::observation::{FromHistory, Observer};
 use crate::session::planning::{Planned, Planner};
-use crate::units::Revision;
-use crate::units::{ClusterId, Timestamp};
+use crate::units::{ClusterId, Revision, Timestamp};
 
 const PARALLEL_LEASE_READS: usize = 32;
 

@@ -14,8 +14,7 @@ use crate::plan::base::basis;
 use crate::plan::changes::maintenance::{self, Job};
 use crate::plan::commands::apply::{self, ApplyRequest, Past};
 use crate::plan::commands::correct_voters;
-use crate::plan::model::{Basis, Kind};
-use crate::plan::model::{Note, Plan, Step};
+use crate::plan::model::{Basis, Kind, Note, Plan, Step};
 use crate::plan::preconditions::checks::shared_binary;
 use crate::plan::preconditions::data_swap;
 use crate::plan::preconditions::identity::{self, Intent};
@@ -287,6 +286,9 @@ fn changed_since(plan: &Plan, inventory: &Inventory) -> Vec<String> {
     }
     let mut differences = basis::differences(&plan.basis, &now);
     differences.extend(data_swap::differs(plan, inventory));
+    if plan.lacks_carry_over() {
+        differences.push(format!("quorate {} has made the plan, and did not keep what clients hold", plan.made_by));
+    }
     differences
 }
 

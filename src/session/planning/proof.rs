@@ -14,8 +14,7 @@ use crate::session::observation::Live;
 use crate::session::stored::ClusterHistory;
 use crate::spec::model::Cluster;
 use crate::state::State;
-use crate::units::MemberName;
-use crate::units::Revision;
+use crate::units::{MemberName, Revision};
 
 pub(super) async fn prove(
     history: &ClusterHistory<'_>,

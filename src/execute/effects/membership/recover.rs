@@ -6,14 +6,12 @@ use crate::etcd::MemberRequest;
 use crate::execute::effects::member::{copy_timeout, describe_death};
 use crate::execute::effects::{done, failed, skipped, stale_voters};
 use crate::execute::gates::observer::Observer;
-use crate::execute::interfaces::environment::SurvivorEditError;
-use crate::execute::interfaces::environment::SurvivorMoment;
+use crate::execute::interfaces::environment::{SurvivorEditError, SurvivorMoment};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::facts::inventory::{Alarm, EtcdFacts};
 use crate::journal::{Detail, EffectResult, FailureCause};
-use crate::plan::model::{FinalBackup, LeftData};
-use crate::plan::model::{MembershipChange, Suspension};
+use crate::plan::model::{FinalBackup, LeftData, MembershipChange, Suspension};
 use crate::runtime::{Aside, CopyRequest, DataPaths, RuntimeError, START_WATCH, StartOutcome};
 use crate::units::{Bytes, MemberId, MemberName, fix, listed, quorate};
 

@@ -13,14 +13,13 @@ use crate::etcd::{BoltError, DatabaseEdit, DatabaseEditor, Holdings, SnapshotDb,
 use crate::execute::interfaces::environment::{EditedData, ExpectedKeys};
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::live::world::World;
-use crate::facts::raft::RaftPosition;
 use crate::observe::snap_file::{V2Store, configuration_of};
 use crate::observe::wal::format::new_log::{LogTail, new_log};
 use crate::plan::changes::going_back::revisions::NARROW_MARGIN;
 use crate::plan::model::Plan;
 use crate::runtime::data_patch::{DataPatch, apply_patch};
 use crate::runtime::stored_data::{DataGeneration, DataLocation};
-use crate::units::{Bytes, MemberId, MemberName, Revision, Sha256};
+use crate::units::{Bytes, MemberId, MemberName, RaftPosition, Revision, Sha256};
 
 /// Restored members are compared with every key of a smaller database.
 const MAX_COMPARED_SIZE: Bytes = Bytes::mebi(32);

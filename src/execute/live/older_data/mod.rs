@@ -16,8 +16,9 @@ use super::member_files::{all_locations, location_of};
 use crate::backup;
 use crate::erased::CollectMap as _;
 use crate::etcd::StoredCluster;
-use crate::execute::interfaces::environment::SurvivorMoment;
-use crate::execute::interfaces::environment::{EditedData, ExpectedKeys, OlderData, SurvivorEditError, Turn};
+use crate::execute::interfaces::environment::{
+    EditedData, ExpectedKeys, OlderData, SurvivorEditError, SurvivorMoment, Turn,
+};
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::live::world::World;
 use crate::plan::model::{CarryOver, RestoreAction};

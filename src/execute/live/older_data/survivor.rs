@@ -6,18 +6,16 @@ use super::today::from_tail;
 use crate::backup;
 use crate::backup::Opened;
 use crate::etcd::Holdings;
-use crate::execute::interfaces::environment::SurvivorMoment;
-use crate::execute::interfaces::environment::{EditedData, SurvivorEditError, Turn};
+use crate::execute::interfaces::environment::{EditedData, SurvivorEditError, SurvivorMoment, Turn};
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::interfaces::event::Event;
 use crate::execute::live::backup_tools::local_tools;
 use crate::execute::live::member_files::{all_locations, location_of, newest_first};
 use crate::execute::live::world::World;
 use crate::facts::identity::DataPosition;
-use crate::facts::raft::RaftPosition;
 use crate::observe::wal;
 use crate::runtime::stored_data::{DataGeneration, DataLocation};
-use crate::units::{ClusterId, MemberName, Revision};
+use crate::units::{ClusterId, MemberName, RaftPosition, Revision};
 
 pub(super) async fn edit(
     world: &World,

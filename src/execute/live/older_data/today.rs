@@ -7,10 +7,9 @@ use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::interfaces::event::Event;
 use crate::execute::live::member_files::{MemberDatabase, all_locations, newest_first};
 use crate::execute::live::world::World;
-use crate::facts::raft::RaftPosition;
 use crate::plan::model::{Carry, Plan};
 use crate::runtime::stored_data::{DataGeneration, DataLocation};
-use crate::units::{Bytes, Hinted as _, MemberName, Timestamp};
+use crate::units::{Bytes, Hinted as _, MemberName, RaftPosition, Timestamp};
 
 /// One reading of today's cluster.
 pub(super) struct Today {

@@ -8,8 +8,7 @@ use super::{
     SNAPSHOT_RECORD, STATE_RECORD, ScanProgress, Snapshot, WalRecord, classify, may_write, padded_frame, read_records,
 };
 use crate::facts::inventory::V2Entries;
-use crate::facts::raft::RaftPosition;
-use crate::units::{ClusterId, MemberId, RaftIndex, RaftTerm};
+use crate::units::{ClusterId, MemberId, RaftIndex, RaftPosition, RaftTerm};
 
 /// Returns the name and the content of a WAL that begins with a raft snapshot at `start`, and has these committed entries after it.
 pub(crate) fn new_log(

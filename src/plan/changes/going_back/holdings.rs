@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::facts::inventory::MemberView;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::traces::is_emptied;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;

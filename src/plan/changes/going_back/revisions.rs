@@ -2,19 +2,15 @@
 //! cluster gets neither events nor an error, until the revision is bumped past it and marked compacted.
 
 use super::holdings::{self, OlderData};
-use crate::facts::raft::RaftPosition;
 use crate::facts::survey::Survey;
-use crate::knowledge::Feature;
-use crate::knowledge::Knowledge;
+use crate::knowledge::{Feature, Knowledge};
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
-use crate::plan::model::MemberReplacement;
-use crate::plan::model::{Plan, Refusal, Replacement, ReplacementPhase, WayBack};
+use crate::plan::model::{MemberReplacement, Plan, Refusal, Replacement, ReplacementPhase, WayBack};
 use crate::plan::preconditions::data_swap::{self, Notes, may_have_served};
 use crate::plan::preconditions::needs::Watchers;
 use crate::plan::rules::PlanRule;
-use crate::units::Version;
-use crate::units::{MemberName, Problem, Revision, Timestamp};
+use crate::units::{MemberName, Problem, RaftPosition, Revision, Timestamp, Version};
 
 /// The margin for a revision that is not known. It covers a week at 1,500 writes a second.
 const WIDE_MARGIN: u64 = 1_000_000_000;

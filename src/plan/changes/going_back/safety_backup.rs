@@ -1,10 +1,9 @@
 //! The backup of the data that a restore or a rollback replaces, in case that was a mistake.
 
 use crate::facts::inventory::{Alarm, EtcdFacts};
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::Input;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
 use crate::plan::model::BackupAction;
 use crate::plan::preconditions::checks::disk_space;
 use crate::plan::rules::PlanRule;

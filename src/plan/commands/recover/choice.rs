@@ -2,9 +2,8 @@
 
 use std::cmp::Reverse;
 
-use super::StartFirst;
 use super::survivor::Survivor;
-use super::{RecoveryRequest, checks};
+use super::{RecoveryRequest, StartFirst, checks};
 use crate::erased::Order as _;
 use crate::facts::inventory::EtcdFacts;
 use crate::facts::survey::Survey;

@@ -13,10 +13,9 @@ use crate::plan::base::{estimate, releases};
 use crate::plan::changes::create;
 use crate::plan::commands::restore::resume;
 use crate::plan::model::{
-    Action, BackupAction, BinaryChange, ClusterOp, CreateAction, DowngradeOrder, Gate, Proof, ReplaceAction,
-    Replacement, ReplacementPhase, RestoreAction, RestoreMember, RestoreSource, Step, Undo,
+    Action, BackupAction, BinaryChange, CarryOver, ClusterOp, CreateAction, DowngradeOrder, Gate, LeftData, Proof,
+    ReplaceAction, Replacement, ReplacementPhase, RestoreAction, RestoreMember, RestoreSource, Step, Undo,
 };
-use crate::plan::model::{CarryOver, LeftData};
 use crate::plan::preconditions::data_swap::{Notes, notes};
 use crate::plan::preconditions::path::downgrade_path;
 use crate::plan::steps::stage_op;

@@ -16,10 +16,9 @@ use crate::plan::changes::going_back::safety_backup;
 use crate::plan::commands::rollback::binaries::{self, MemberVersions};
 use crate::plan::commands::rollback::steps::steps;
 use crate::plan::commands::rollback::{PointSet, Rollback, RollbackInput, RollbackMethod, points};
-use crate::plan::model::{BackupAction, ReleasePin};
 use crate::plan::model::{
-    DataCopy, Kind, MemberReplacement, REPLACEMENT_FORMAT, Refusal, Replacement, ReplacementKind, ReplacementPhase,
-    Step,
+    BackupAction, DataCopy, Kind, MemberReplacement, REPLACEMENT_FORMAT, Refusal, ReleasePin, Replacement,
+    ReplacementKind, ReplacementPhase, Step,
 };
 use crate::plan::preconditions::checks::{hosts, safe_start};
 use crate::plan::preconditions::data_swap;

@@ -2,16 +2,14 @@
 
 use super::RollbackInput;
 use crate::facts::survey::{Survey, SurveyedMember};
-use crate::plan::Input;
 use crate::plan::base::estimate;
+use crate::plan::base::input::Input;
 use crate::plan::changes::going_back::{revisions, safety_backup};
 use crate::plan::model::{
-    Action, BinaryChange, ClusterOp, Gate, MemberAction, Moment, ReplaceAction, Replacement, ReplacementPhase, Step,
-    TurnOp, Undo,
+    Action, BackupAction, BinaryChange, CarryOver, ClusterOp, Gate, LeftData, MemberAction, Moment, ReplaceAction,
+    Replacement, ReplacementPhase, Step, TurnOp, Undo,
 };
-use crate::plan::model::{BackupAction, CarryOver, LeftData};
-use crate::plan::steps::backup;
-use crate::plan::steps::watch;
+use crate::plan::steps::{backup, watch};
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
 

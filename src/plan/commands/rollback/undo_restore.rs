@@ -8,14 +8,12 @@ use crate::facts::swap_markers::has_served_previous_data;
 use crate::plan::base::draft::Draft;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
-use crate::plan::changes::going_back::revisions;
-use crate::plan::changes::going_back::{holdings, safety_backup};
+use crate::plan::changes::going_back::{holdings, revisions, safety_backup};
 use crate::plan::commands::rollback::Rollback;
 use crate::plan::model::{
-    Action, BinaryChange, Command, Gate, Kind, MemberReplacement, Refusal, ReplaceAction, Replacement, RollbackMethod,
-    Step, Undo,
+    Action, BinaryChange, CarryOver, Command, Gate, Kind, LeftData, MemberReplacement, Refusal, ReplaceAction,
+    Replacement, RestoreChoices, RollbackMethod, Step, Undo,
 };
-use crate::plan::model::{CarryOver, LeftData, RestoreChoices};
 use crate::plan::preconditions::checks::safe_start;
 use crate::plan::preconditions::data_swap::{self, Notes, lacks_previous_data, may_have_served, why_not_undoable};
 use crate::plan::preconditions::needs::Watchers;

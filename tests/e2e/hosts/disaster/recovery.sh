@@ -14,7 +14,7 @@ lab_etcd 3.5.37 --config env
 import_lab prod "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
 ask 1 put owner both
 power_lost_hosts off
-run_expect 0 quorate recover -auto-approve -lost=h2 -lost=h3 -accept=revisions-go-back
+run_expect 0 quorate recover -auto-approve -lost=h2 -lost=h3
 route_to_lost_hosts add
 power_lost_hosts on
 ask 1 put owner survivor

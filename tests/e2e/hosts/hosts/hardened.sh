@@ -61,7 +61,7 @@ assert_eq "$(json "$WORK/doctor" .type)" doctor
 
 log "recover and restore"
 for host in h1 h2; do on_host "$host" "systemctl stop etcd && rm -r /var/lib/etcd/member"; done
-run_expect 0 quorate recover -auto-approve -accept=revisions-go-back
+run_expect 0 quorate recover -auto-approve
 backups=("$SPEC"/.quorate/backups/2*)
 run_expect 0 quorate restore -auto-approve "${backups[-1]}"
 lab_at_version 3.6.18

@@ -48,7 +48,7 @@ on_host h2 'test -e /run/etcd/log && test -e /run/credentials/etcd.service/key'
 
 log "systemd does not give the trial a network of its own"
 drop_in h2 quorate-trial-.service <<<$'[Service]\nPrivateNetwork=no'
-run_expect 0 quorate recover -auto-approve -accept=revisions-go-back
+run_expect 0 quorate recover -auto-approve
 assert_eq "$(trials_that_served)" 1 "copies that were started"
 assert_contains "$(on_host h2 "journalctl -u 'quorate-trial-*'")" status=97
 assert_eq "$(host_etcdctl h1 get key --print-value-only)" value

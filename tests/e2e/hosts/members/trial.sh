@@ -56,7 +56,7 @@ log "a forced start that fails is undone"
 lose_data h2
 on_host h1 systemctl stop etcd
 printf '[Service]\nExecStartPre=/bin/false\n' | drop_in h1
-run_expect 1 quorate recover -from=h1 -auto-approve -accept=revisions-go-back -accept=quorum-has-data
+run_expect 1 quorate recover -from=h1 -auto-approve -accept=quorum-has-data
 assert_contains "$OUT$ERR" "keep their data, and h3 started again"
 assert_eq "$(on_host h1 systemctl is-enabled etcd) $(on_host h3 systemctl is-enabled etcd)" "enabled enabled"
 on_host h3 pidof etcd

@@ -26,7 +26,7 @@ assert_contains "$(pod_etcdctl h2 get kept --consistency=s)" value
 log "recover rebuilds the cluster from one member"
 # shellcheck disable=SC2016 # the host expands it
 for host in h2 h3; do on_host "$host" 'rm -r /var/lib/etcd/member; kill -9 $(pgrep -x etcd); mv '"$MANIFEST $PARKED"; done
-change recover -accept=revisions-go-back
+change recover
 for host in h1 h2 h3; do assert_pod "$host" 3.6.18; done
 assert_not_contains "$(on_host h1 cat "$MANIFEST")" force-new-cluster
 assert_eq "$(voters h3)" "h1 h2 h3" voters

@@ -18,14 +18,14 @@ run_expect 0 quorate apply -auto-approve
 host_etcdctl h2 put key created
 lose_data h1
 lose_data h3
-in_background recover -auto-approve -accept=revisions-go-back
+in_background recover -auto-approve
 journal_reaches "$RUN" 1 '"entry":"intent".*"type":"force"'
 # shellcheck disable=SC2016 # expanded on the host
 on_host h2 'timeout 60 sh -c "until grep -qsa -e --force-new-clu[s]ter=true /proc/\$(systemctl show --value -p MainPID etcd)/cmdline; do sleep 0.02; done"'
 kill -9 "$RUN"
 wait "$RUN" 2>/dev/null || true
 wait_for 20 "the option is gone from the unit" is_not_forced h2
-run_expect 0 quorate recover -auto-approve -accept=revisions-go-back
+run_expect 0 quorate recover -auto-approve
 note_done "created: "
 run_expect 0 quorate plan -detailed-exitcode
 assert_eq "$(host_etcdctl h2 get key --print-value-only)" created
@@ -41,7 +41,7 @@ host_etcdctl h1 put key adopted
 lose_data h2
 on_host h1 systemctl stop etcd
 on_host h3 systemctl stop etcd
-run_expect 0 quorate recover -from=h1 -auto-approve -accept=revisions-go-back -accept=quorum-has-data
+run_expect 0 quorate recover -from=h1 -auto-approve -accept=quorum-has-data
 note_done "adopted: "
 run_expect 0 quorate plan -detailed-exitcode
 assert_eq "$(on_host h3 systemctl is-enabled etcd)" enabled
@@ -55,7 +55,7 @@ tar -cf - -C "$LAB_DIR/pki" ca.crt -C h4 . | on_host h4 'mkdir -p /etc/etcd/pki 
 sed -i 's/10.77.0.13/10.77.0.14/' "$SPEC"/*.hcl
 run_expect 1 quorate recover -auto-approve
 assert_contains "$OUT$ERR" "-lost=h2 -lost=h3"
-run_expect 0 quorate recover -lost=h2 -lost=h3 -auto-approve -accept=revisions-go-back
+run_expect 0 quorate recover -lost=h2 -lost=h3 -auto-approve
 assert_contains "$OUT" "not added back"
 assert_contains "$OUT$ERR" "has quorum again, with only 2 of 3 members"
 assert_eq "$(host_etcdctl h1 member list | awk -F', ' '{ print $3, $4 }' | sort | xargs)" "h1 https://10.77.0.11:2380 h3 https://10.77.0.14:2380"

@@ -64,6 +64,6 @@ run_expect 0 quorate drift
 log "a recovery from the last pod"
 on_host h1 'truncate -s 8192 /volumes/kv-[01]/etcd/member/snap/db; pkill -9 -f "^etcd --name=kv-[01]" || true'
 wait_for 90 "status suggests a recovery" status_has " recover"
-run_expect 0 quorate recover -auto-approve -accept=revisions-go-back
+run_expect 0 quorate recover -auto-approve
 assert_settled 3 3.5.37
 assert_eq "$(pod_etcdctl kv-0 get state --print-value-only)" before "the recovered key"

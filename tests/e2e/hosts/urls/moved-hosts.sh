@@ -28,7 +28,7 @@ wait_for 60 "status names the cause" has_cause address-changed
 run_expect 2 quorate status
 assert_contains "$OUT" recover
 plan_refused hosts-moved
-run_expect 0 quorate recover -auto-approve -accept=revisions-go-back -accept=quorum-has-data
+run_expect 0 quorate recover -auto-approve -accept=quorum-has-data
 run_expect 0 quorate plan -detailed-exitcode
 assert_eq "$(listed peerURLs)" "${ENDPOINTS//2379/2380}" "the peer URLs"
 assert_eq "$(lab_etcdctl get --print-value-only fruit)" apple "the key"

@@ -95,7 +95,7 @@ declare_ca clients
 run_expect 1 quorate recover -auto-approve -from=m1
 assert_contains "$OUT$ERR" "(ca-separation)"
 declare_ca clients "$(peer_block new-peers)"
-run_expect 0 quorate recover -auto-approve -from=m1 -accept=revisions-go-back -accept=quorum-has-data
+run_expect 0 quorate recover -auto-approve -from=m1 -accept=quorum-has-data
 run_expect 0 quorate plan -detailed-exitcode
 assert_apart new-peers
 

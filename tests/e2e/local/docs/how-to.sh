@@ -19,7 +19,7 @@ EDIT=$SPEC/unapplied.auto.hclvars
 mkdir "$WORK/bin"
 cat >"$WORK/bin/quorate" <<WRAPPER
 #!/usr/bin/env bash
-[[ \$1 != recover ]] || set -- "\$@" -accept=revisions-go-back
+[[ \$1 != recover ]] || set -- "\$@"
 case "\$*" in destroy | recover\ -lost* | restart* | defrag* | apply | apply\ -replace=* | rollback | restore\ *) exec "$QUORATE" "\$@" -auto-approve ;; esac
 exec "$QUORATE" "\$@"
 WRAPPER

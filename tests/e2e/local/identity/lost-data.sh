@@ -40,7 +40,7 @@ wait_for 20 "m2 serves" responds m2
 run_expect 2 quorate status
 assert_contains "$OUT" "recover -from=m1"
 for member in m2 m3; do stop_manually "$member"; done
-run_expect 0 quorate recover -auto-approve -from=m1 -accept=revisions-go-back
+run_expect 0 quorate recover -auto-approve -from=m1
 assert_eq "$(count_keys)" 20 "keys after the recovery"
 run_expect 0 quorate drift
 

@@ -29,7 +29,7 @@ assert_eq "$(value /app/config)" original "the restored key"
 run_expect 1 quorate restore -prefix=/ap/ -to-revision=2 -auto-approve
 assert_contains "$ERR" "no key matches -prefix=/ap/"
 run_expect 1 quorate restore -to-time=latest -auto-approve
-assert_contains "$ERR" "there is no change log"
+assert_contains "$ERR" "no backup"
 
 log "the log continues through kill -9, a second recorder and a restart"
 port=$("$TESTS/tools/free-ports" 1)
@@ -66,7 +66,9 @@ ctl m1 compact "$(revision)" >/dev/null
 as_user 0 backup log -prefix=/app/ -limit=3
 assert_contains "$OUT" "quorate restore -prefix=/app/ -to-revision=$before"
 as_user 0 restore -prefix=/app/ "-to-revision=$before" -auto-approve
-assert_contains "$OUT" "8 keys to create, 0 to overwrite"
+assert_contains "$OUT" "7 keys to create, 0 to overwrite"
+assert_no_output "a key that may be a released lock" value /app/leader
+run_expect 0 quorate restore -prefix=/app/ "-to-revision=$before" -restore-leases -auto-approve
 assert_contains "$OUT" "keys whose lease is gone are skipped: /app/session"
 assert_eq "$(value /app/users/7) $(value /app/config) $(value /app/session)" "secret-7 default " "the values"
 assert_contains "$(ctl m1 lease timetolive --keys "$kept")" /app/leader

@@ -22,7 +22,7 @@ assert_contains "$OUT" "this plan makes no room"
 log "recover from a stopped survivor"
 lose_data m2 m3
 stop_manually m1
-run_expect 0 quorate recover -auto-approve -accept=revisions-go-back
+run_expect 0 quorate recover -auto-approve
 assert_contains "$OUT" "this plan makes no room"
 
 run_expect 0 quorate defrag -compact -auto-approve

@@ -53,7 +53,7 @@ stop_manually m4 KILL
 stop_manually m5 KILL
 rm -r "$SPEC"/members/m{4,5}
 declare_members "m2 m3" "m4 m5"
-run_expect 0 quorate recover -auto-approve -accept=revisions-go-back
+run_expect 0 quorate recover -auto-approve
 assert_eq "$(last_call)" "$(urls m2 m3 m4 m5) $(urls m2 m3) down"
 run_expect 0 quorate backup
 backup=$(basename "$(dirname "$(journal)")")

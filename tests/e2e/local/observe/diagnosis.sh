@@ -63,7 +63,7 @@ as_user 2 status
 assert_contains "$OUT" "mount it. Otherwise, run quorate recover"
 run_expect 1 quorate plan
 assert_not_contains "$ERR" -replace
-run_expect 0 quorate recover -auto-approve -accept=revisions-go-back
+run_expect 0 quorate recover -auto-approve
 assert_contains "$OUT" "no unexpected lines"
 is_recovered key original
 

@@ -13,6 +13,13 @@ stop_manually m1
 run_expect 1 quorate recover -auto-approve
 assert_contains "$OUT$ERR" "the cluster has quorum"
 
+log "a quorum that is only stopped is started"
+stop_manually m2
+run_expect 0 quorate recover -auto-approve
+is_recovered key old
+assert_no_output "data that was moved aside" find "$SPEC/members" -name '*.quorate-replaced-*'
+stop_manually m1
+
 log "the newest log wins"
 wait_for 20 "a write without m1" ctl m2 put key new
 stop_manually m2
@@ -20,11 +27,11 @@ lose_data m3
 before=$(ls "$SPEC/members")
 run_expect 1 quorate recover -from=m3 -auto-approve
 assert_contains "$OUT$ERR" "m3: it has no data"
-run_expect 1 "$QUORATE" -chdir="$SPEC" recover -from=m1 -auto-approve -accept=revisions-go-back
+run_expect 1 "$QUORATE" -chdir="$SPEC" recover -from=m1 -auto-approve
 assert_contains "$OUT" "m2 has committed"
 assert_contains "$ERR" "-accept=quorum-has-data"
 assert_eq "$(ls "$SPEC/members")$(running)" "$before" "the members after a refusal"
-run_expect 0 "$QUORATE" -chdir="$SPEC" recover -auto-approve -accept=revisions-go-back -accept=quorum-has-data
+run_expect 0 "$QUORATE" -chdir="$SPEC" recover -auto-approve -accept=quorum-has-data
 echo "$OUT"
 assert_contains "$OUT" "Plan: recover from m2, 2 members to replace."
 note_done
@@ -41,7 +48,7 @@ wait_for 20 "a write without m3" ctl m1 put key lost
 stop_manually m1
 lose_data m2
 start_manually m3
-run_expect 0 quorate recover -from=m3 -auto-approve -json -accept=revisions-go-back -accept=quorum-has-data
+run_expect 0 quorate recover -from=m3 -auto-approve -json -accept=quorum-has-data
 assert_contains "$OUT" '"kind":"recover"'
 is_recovered key new
 

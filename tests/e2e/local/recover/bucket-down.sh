@@ -22,7 +22,7 @@ assert_contains "$ERR" "the store is unavailable"
 
 log "without the state block"
 mv "$SPEC/state.hcl" "$WORK/"
-run_expect 0 quorate recover -auto-approve -accept=revisions-go-back
+run_expect 0 quorate recover -auto-approve
 is_recovered key newer
 run_expect 0 quorate restore -auto-approve "$WORK/etcd.db"
 is_recovered key saved

@@ -14,7 +14,7 @@ for operation in ${RECOVER_KILL_AT:-$(sample_every 3 copy-data retire force rest
   ctl m2 get key
   lose_data m1
   stop_manually m3
-  in_background recover -from=m2 -auto-approve -accept=revisions-go-back -accept=quorum-has-data
+  in_background recover -from=m2 -auto-approve -accept=quorum-has-data
   journal_reaches "$RUN" 1 "\"entry\":\"intent\".*\"type\":\"$operation\""
   kill -9 "$RUN"
   wait "$RUN" 2>/dev/null || true
@@ -22,6 +22,6 @@ for operation in ${RECOVER_KILL_AT:-$(sample_every 3 copy-data retire force rest
   assert_not_contains "$(cat "$SPEC/members/m2/args")" force-new-cluster
   value=$operation
   if ctl m2 --command-timeout=1s put key meanwhile 2>/dev/null; then value=meanwhile; fi
-  run_expect 0 quorate recover -auto-approve -accept=revisions-go-back -accept=quorum-has-data
+  run_expect 0 quorate recover -auto-approve -accept=quorum-has-data
   is_recovered key "$value"
 done

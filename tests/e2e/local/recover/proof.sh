@@ -32,7 +32,7 @@ squatter=$!
 on_exit stop_child "$squatter"
 wait_for 20 "the port is taken" curl -fso /dev/null "http://127.0.0.1:$port/"
 before=$(data_of m1 && data_of m2)
-run_expect 1 quorate recover -from=m2 -auto-approve -accept=revisions-go-back -accept=quorum-has-data
+run_expect 1 quorate recover -from=m2 -auto-approve -accept=quorum-has-data
 assert_contains "$OUT$ERR" "address already in use"
 assert_contains "$OUT$ERR" "keep their data, and m3 started again"
 assert_eq "$(data_of m1 && data_of m2)" "$before" "the data of m1 and m2"
@@ -44,7 +44,7 @@ stop_manually m3 KILL
 run_expect 1 quorate recover -from=m1 -auto-approve
 assert_contains "$OUT$ERR" "cannot recover from m1"
 assert_eq "$(data_of m1 && data_of m2)" "$before" "the data of m1 and m2"
-run_expect 0 quorate recover -auto-approve -accept=revisions-go-back -accept=quorum-has-data
+run_expect 0 quorate recover -auto-approve -accept=quorum-has-data
 assert_contains "$OUT" "recover from m2"
 is_recovered key first
 assert_no_output "what the trial starts left" find "$SPEC/members" -name '*.quorate-trial-*'
@@ -60,7 +60,7 @@ mkdir "$WORK/bin"
 ln -s "$(type -P false)" "$WORK/bin/unshare"
 PATH=$WORK/bin:$PATH run_expect 1 quorate recover -from=m2 -auto-approve
 assert_contains "$OUT$ERR" "cannot recover from m2"
-PATH=$WORK/bin:$PATH run_expect 0 quorate recover -auto-approve -accept=revisions-go-back
+PATH=$WORK/bin:$PATH run_expect 0 quorate recover -auto-approve
 assert_contains "$OUT" "m3: its data was only checked in place"
 is_recovered key second
 
@@ -71,5 +71,5 @@ run_expect 0 quorate apply -auto-approve -replace=m1
 lose_data m1 m2 m3
 run_expect 1 quorate recover -auto-approve
 assert_contains "$OUT$ERR" "recover -from=m1"
-run_expect 0 quorate recover -from=m1 -auto-approve -accept=revisions-go-back
+run_expect 0 quorate recover -from=m1 -auto-approve
 is_recovered key third

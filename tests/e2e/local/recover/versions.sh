@@ -17,7 +17,7 @@ for release in ${RECOVER_RELEASES-$(sample 3.7.5 3.4.23 3.5.37 3.6.18)}; do
   export ETCDCTL_USER=root:recover-password
   sed -i 's/^  connection "local" {}/&\n  client {\n    user     = "root"\n    password = "recover-password"\n  }/' "$SPEC"/*.hcl
   lose_data m1 m2
-  run_expect 0 quorate recover -auto-approve -accept=revisions-go-back
+  run_expect 0 quorate recover -auto-approve
   note_done "$release: "
   is_recovered key "$release"
   "$TESTS/cluster/stop" "$SPEC"
@@ -33,5 +33,5 @@ ctl m1 put key unconfirmed
 wait_for 20 "the write is in the database" grep -q unconfirmed "$SPEC/members/m1/data/member/snap/db"
 stop_manually m1 KILL
 lose_data m2 m3
-run_expect 0 quorate recover -auto-approve -accept=revisions-go-back
+run_expect 0 quorate recover -auto-approve
 is_recovered key unconfirmed

@@ -3,7 +3,6 @@
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
 
-# This version cannot bump revisions.
 version=3.4.23
 "$TESTS/fixtures/release-dir" "$RELEASES" "$version"
 use_process_spec other "release = \"$version\"" 'soak = "0s"' 'verify = "hash"'
@@ -12,9 +11,10 @@ etcdctl3 put owner other
 etcdctl_at "$(endpoint m1)" snapshot save "$WORK/other.db"
 "$TESTS/cluster/stop" "$SPEC"
 
-use_process_spec production "release = \"$version\"" 'soak = "0s"' 'verify = "hash"'
+use_process_spec production "release = \"$version\"" 'soak = "0s"' 'verify = "hash"' 'settings = { enable-v2 = "true" }'
 run_expect 0 quorate apply -auto-approve
 etcdctl3 put owner production
+put_data_v2 "$(endpoint m1)"
 etcdctl_at "$(endpoint m1)" snapshot save "$WORK/own.db"
 owner() { etcdctl3 get owner --print-value-only; }
 
@@ -23,7 +23,7 @@ before=$(running)
 run_expect 1 quorate restore -auto-approve -accept=all "$WORK/other.db"
 assert_contains "$ERR" "expected the name of one decision"
 run_expect 1 quorate restore -auto-approve -accept=locks-go-back -json "$WORK/other.db"
-assert_output "data-of-another-cluster revisions-go-back" "the refusals" \
+assert_output "data-of-another-cluster v2-keys-not-in-backup" "the refusals" \
   jq -r 'select(.type == "refused") | [.refusals[].rule] | sort | join(" ")' "$WORK/OUT"
 assert_output "false false" "the plan's decisions" \
   jq -r 'select(.type == "plan") | [.decisions[].accepted | tostring] | join(" ")' "$WORK/OUT"
@@ -38,13 +38,13 @@ answer() {
   return "$(<"$WORK/status")"
 }
 run_expect 1 answer yes yes
-assert_contains "$OUT" "Only 'revisions-go-back' will be accepted"
+assert_contains "$OUT" "Only 'v2-keys-not-in-backup' will be accepted"
 assert_output "$before" "the processes" running
 etcdctl3 put owner changed
-run_expect 0 answer revisions-go-back yes
+run_expect 0 answer v2-keys-not-in-backup yes
 assert_not_contains "$OUT" data-of-another-cluster
 assert_output production "the key" owner
-assert_output revisions-go-back "what the journal records" jq -r 'select(.entry == "run-started") | .accepted[]' "$(journal)"
+assert_output v2-keys-not-in-backup "what the journal records" jq -r 'select(.entry == "run-started") | .accepted[]' "$(journal)"
 
 log "the command of the refusal goes ahead"
 read -ra words <<<"$command"

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# A restore can leave out all leased keys. In the full suite, two real nodes of Patroni keep their primary through every change.
+# A restore can leave out all leased keys. In the full suite, two nodes of a current Patroni, which log in with etcd's default
+# tokens, keep their primary through every change.
 . "$(dirname "$0")/../../../prelude.sh"
-use_support restore
+use_support restore maintenance
 
 old=3.5.37 new=3.6.18
 "$TESTS/fixtures/release-dir" "$RELEASES" "$old"
@@ -23,7 +24,15 @@ done
 
 rest_only_in_full_suite
 need_root
-command -v patroni >/dev/null || skip "needs Debian's patroni, python3-etcd and postgresql"
+command -v pg_ctlcluster >/dev/null || skip "needs Debian's postgresql"
+patroni=$("$TESTS/fixtures/patroni")
+etcdctl3 user add root:secret
+etcdctl3 user grant-role root root
+etcdctl3 auth enable
+declare_blocks <<<'  client {
+    user     = "root"
+    password = "secret"
+  }'
 "$TESTS/fixtures/release-dir" "$RELEASES" "$new"
 
 nodes=$(mktemp -d /var/tmp/patroni.XXXXXX)
@@ -38,7 +47,7 @@ start_node() {
 scope: db
 name: pg$1
 restapi: {listen: "$subnet.$1:8008", connect_address: "$subnet.$1:8008"}
-etcd3: {hosts: "$(endpoints | sed 's,http://,,g')"}
+etcd3: {hosts: "$(endpoints | sed 's,http://,,g')", username: root, password: secret}
 bootstrap:
   dcs: {ttl: 60, loop_wait: 2, retry_timeout: 28}
   initdb: [no-sync]
@@ -53,12 +62,14 @@ postgresql:
   parameters: {unix_socket_directories: $nodes/$1, fsync: "off"}
 YAML
   chown -R postgres: "$nodes"
-  env -i -C "$nodes/$1" PATH=/usr/bin:/bin setpriv --reuid postgres --regid postgres --init-groups patroni patroni.yml >>"$WORK/pg$1.log" 2>&1 &
+  # The capability lets it read its own program, which is in root's cache.
+  env -i -C "$nodes/$1" PATH=/usr/bin:/bin setpriv --reuid postgres --regid postgres --init-groups \
+    --inh-caps +dac_read_search --ambient-caps +dac_read_search "$patroni" patroni.yml >>"$WORK/pg$1.log" 2>&1 &
   on_exit stop_child $!
 }
 
 api() { curl -fsS -m 60 --noproxy '*' "http://$subnet.$1:8008/$2" "${@:3}"; }
-holds_lock() { [[ $(etcdctl3 get /service/db/leader --print-value-only) == "pg$1" ]]; }
+holds_lock() { [[ $(etcdctl3 --user root:secret get /service/db/leader --print-value-only) == "pg$1" ]]; }
 forget_logs() { truncate -s 0 "$WORK"/pg?.log; }
 
 # primary_stays NODE REPLICA: waits until both have taken part in a later cycle, and reads what they have logged.
@@ -68,6 +79,9 @@ primary_stays() {
   has_followed() { tail -n "+$((lines + 1))" "$WORK/pg$2.log" | grep -q "following a leader (pg$1)"; }
   wait_for 30 "the replica follows pg$1" has_followed "$1" "$2"
   wait_for 10 "pg$1 holds the lock" holds_lock "$1"
+  lines=$(wc -l <"$WORK/pg$1.log")
+  has_renewed() { tail -n "+$((lines + 1))" "$WORK/pg$1.log" | grep -q "the leader with the lock"; }
+  wait_for 30 "pg$1 has renewed its lock" has_renewed "$1"
   run_expect 0 api "$1" primary
   run_expect 1 grep -iE 'demot|promoted self' "$WORK/pg1.log" "$WORK/pg2.log"
 }
@@ -78,11 +92,13 @@ start_node 2
 wait_for 60 "pg2 is a replica" api 2 replica
 forget_logs
 
+log "an upgrade, and a rollback to the points"
+apply "$new"
+run_expect 0 quorate rollback -points -auto-approve -var "release=$old"
+primary_stays 1 2
+
 log "an upgrade, a defragmentation and a replacement"
 apply "$new"
-run_expect 0 quorate rollback -points -dry-run -var "release=$new"
-assert_contains "$OUT" "Stays: leases, "
-assert_not_contains "$OUT" "Decision:"
 run_expect 0 quorate defrag -auto-approve -var "release=$new"
 apply "$new" -replace=m1
 primary_stays 1 2

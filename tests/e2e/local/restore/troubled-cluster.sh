@@ -4,7 +4,6 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
-accept revisions-go-back
 
 full() {
   local value keys i

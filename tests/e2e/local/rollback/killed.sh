@@ -6,7 +6,6 @@
 # runs: first
 . "$(dirname "$0")/../../../prelude.sh"
 use_support rollback
-accept revisions-go-back
 
 RANDOM=${QUORATE_SEED:=$RANDOM}
 echo "note: seed $QUORATE_SEED"

@@ -3,7 +3,6 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
-accept revisions-go-back
 
 old=3.5.37 new=3.6.18
 

@@ -36,7 +36,7 @@ upgrade_under_writes() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
-use_members_spec watchers 3.5.37 'verify = "hash"' 'settings = { snapshot-count = "20" }'
+use_members_spec watchers 3.5.37 'verify = "hash"'
 run_expect 0 quorate apply -auto-approve
 ctl m1 user add fired:secret
 upgrade_under_writes 3.6.18
@@ -81,6 +81,6 @@ must_reload "$seen" "before 25"
 
 log "-bump-revision=0 keeps the history"
 upgrade_under_writes 3.7.5
-run_expect 0 quorate rollback -points -bump-revision=0 -accept=locks-go-back -auto-approve
+run_expect 0 quorate rollback -points -bump-revision=0 -auto-approve
 assert_contains "$OUT" "restart the API servers"
 assert_at_most "$(revision m1)" "$seen" "the revision"

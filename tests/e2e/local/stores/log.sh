@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # An encrypted log in a store continues through an outage of the store and an upgrade. A change of users and a compaction that
-# overtakes it bring a new base. `drift` reports a stopped log, and `recover` one that is newer than its survivor.
+# overtakes it bring a new base. `drift` reports a stopped log, and `recover` needs the key for one that is newer than its survivor.
 # suite: sampled
 # runs: first
 . "$(dirname "$0")/../../../prelude.sh"
@@ -37,9 +37,18 @@ run_expect 0 quorate backup verify all "-age-key=$WORK/key"
 assert_contains "$OUT" "has the cluster's HashKV"
 run_expect 0 quorate backup verify all
 assert_contains "$OUT" "its checksums match"
-run_expect 1 quorate backup log
-assert_contains "$ERR" "-age-key=FILE"
-run_expect 0 quorate backup log -key=/password "-age-key=$WORK/key" -json
+
+log "deleted keys come back from etcd's own history, without the key"
+sleep 1
+moment=$(date -u +%FT%T.%3NZ)
+ctl m1 del /password
+log_reaches "$(revision)"
+run_expect 0 quorate backup log -key=/password
+assert_contains "$OUT" "-to-revision=$(($(revision) - 1))"
+run_expect 0 quorate restore -key=/password "-to-time=$moment" -auto-approve
+assert_output hush "the restored key" ctl m1 get /password --print-value-only
+log_reaches "$(revision)"
+run_expect 0 quorate backup log -key=/password -limit=1 "-age-key=$WORK/key" -json
 assert_eq "$(json "$WORK/OUT" '.revisions[].revision')" "$(revision)" "the revision of the key"
 
 log "compaction overtakes a stopped recorder"
@@ -60,5 +69,5 @@ log_reaches "$(revision)" 2
 lose_data m1 m2
 run_expect 1 quorate recover -auto-approve
 assert_contains "$ERR" "-accept=log-is-newer"
-run_expect 0 quorate restore -to-time=latest "-age-key=$WORK/key" -auto-approve
+run_expect 0 quorate recover "-age-key=$WORK/key" -auto-approve
 assert_eq "$(ctl m3 get /newest --print-value-only) $(ctl m3 user list)" "yes app" "the key and the user"

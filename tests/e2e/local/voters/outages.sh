@@ -55,7 +55,7 @@ sleep 3
 run_expect 2 quorate status
 assert_contains "$OUT" "no quorum"
 assert_contains "$OUT" "$SPEC recover"
-run_expect 0 quorate recover -auto-approve -accept=revisions-go-back
+run_expect 0 quorate recover -auto-approve
 assert_raft_has_listed_voters
 assert_eq "$(m1_etcdctl get written --print-value-only)" before
 run_expect 0 quorate status
