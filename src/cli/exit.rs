@@ -25,7 +25,8 @@ pub const MEANINGS: &[Meaning] = &[
         codes: &[2],
         meaning: "`plan -detailed-exitcode`: the cluster differs from the spec. `drift`: drift was found. `status`: the cluster is \
              unhealthy. `doctor`: it is unhealthy, or has a warning. `import`: it is unhealthy, or the generated spec does \
-             not produce an empty plan. `rehearse`: the rehearsal failed. `maintain`: something is left to a person.",
+             not produce an empty plan. `rehearse`: the rehearsal failed. `backup`: the backup is stored, but a member has \
+             other data. `maintain`: something is left to a person.",
     },
     Meaning { codes: &[3], meaning: "`fmt -check`: a file is not formatted." },
     Meaning {

@@ -10,6 +10,7 @@ use crate::plan::commands::rollback::{Rollback, RollbackInput, RollbackMethod, R
 use crate::plan::commands::{apply, recover, restore, rollback};
 use crate::plan::model::{Plan, Refusal};
 use crate::plan::preconditions::needs::{Gathered, Lookup, Need, NoPlan, PlanResult, needs};
+use crate::plan::rules::PlanRule;
 use crate::plan::{Creation, Input};
 use crate::runtime::Templates;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
@@ -120,7 +121,19 @@ impl Sim {
                     is_unproved: false,
                     skips_backup: false,
                 };
-                match rollback::plan(&from).and_then(|decided| decided.reviewed(&input)) {
+                let mut planned = rollback::plan(&from);
+                // As in `rollback::decide`: the backup of v2 keys needs the running release.
+                if planned
+                    .as_ref()
+                    .is_err_and(|refusals| refusals.iter().any(|refusal| refusal.is(PlanRule::ReleaseAvailable)))
+                {
+                    let running =
+                        inventory.members.iter().filter_map(|view| Some(&view.etcd.known()?.server_version)).max();
+                    let pins: Vec<_> =
+                        self.scenario.pins.iter().filter(|pin| Some(&pin.version) == running).cloned().collect();
+                    planned = rollback::plan(&RollbackInput { input: Input { releases: &pins, ..input }, ..from });
+                }
+                match planned.and_then(|decided| decided.reviewed(&input)) {
                     Ok(Rollback::Plan(plan)) => Decision::Plan(plan),
                     Ok(Rollback::Nothing(_)) => Decision::Nothing,
                     Ok(Rollback::Choices(choices)) => Decision::Choices { points: choices.points.is_ok() },

@@ -81,9 +81,7 @@ impl World {
         if member.replacement.marker.is_none() {
             member.replacement.staged.retain(of_this_run);
         }
-        let is_staged = member.replacement.staged.iter().any(of_this_run);
-        let is_in_place = member.replacement.aside.iter().any(of_this_run) && member.has_data && !member.has_run;
-        if is_staged || is_in_place {
+        if member.replacement.staged.iter().any(of_this_run) {
             return Ok(());
         }
         if full {

@@ -200,6 +200,7 @@ fn spec_errors_have_their_place_and_no_escape_codes_of_the_spec() {
 #[test]
 fn backups_are_listed_with_what_was_checked() {
     let backup = |checks: &[&str]| BackupSummary {
+        disagreement: None,
         id: "20260102T150421Z".to_owned(),
         cluster: "prod".parse().unwrap(),
         taken_at: time("2026-01-02T15:04:21Z"),
@@ -487,6 +488,7 @@ fn a_run_without_an_end_is_shown_as_died() {
 
 fn kept_backup(id: &str, needed: Option<&str>) -> KeptBackup {
     let backup = BackupSummary {
+        disagreement: None,
         id: id.to_owned(),
         cluster: "prod".parse().unwrap(),
         taken_at: time("2026-01-02T15:04:21Z"),

@@ -93,6 +93,7 @@ mod tests {
     use crate::facts::identity::{IdentityRecord, KnownMember, Loss};
     use crate::units::timestamp::time;
     use crate::units::{Bytes, Sha256};
+    use crate::units::{RaftIndex, Revision};
 
     fn record() -> IdentityRecord {
         IdentityRecord::of_cluster_id(ClusterId(0xc1), "prod".parse().unwrap())

@@ -64,10 +64,11 @@ fn undo_hint(performer: &Performer<'_>, order: &FinalBackup, backup: &WholeBacku
             "backup {id} has {data}, except for writes that only the files of {member} have. Those were moved aside"
         ),
     };
-    let command = match lacks_signature {
-        true => quorate!("restore", "-allow-unsigned", id.as_str()),
-        false => quorate!("restore", id.as_str()),
-    };
+    // A destroyed cluster has no later users, which a restore could not know.
+    let is_destroyed = matches!(order.of, LeftData::InPlace { .. });
+    let options = [(is_destroyed, "-restore-users"), (*lacks_signature, "-allow-unsigned")];
+    let options = options.into_iter().filter(|(is_needed, _)| *is_needed).map(|(_, option)| option.to_owned());
+    let command = quorate!("restore").with_args(options.chain([id.clone()]));
     let version = &order.version;
     Problem::observed(observed).fix(match version.minor() > performer.plan.summary.to.minor() {
         true => fix!("To bring it back, declare version = \"{version}\" and run ", command),

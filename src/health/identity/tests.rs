@@ -274,8 +274,8 @@ fn first_keys_that_an_application_has_written_again_prove_no_restore() {
 fn no_backup_is_suggested_if_several_clusters_have_the_name() {
     let own = backup("b1", 10, Some(first_record()));
     let found = |backups| Sources { backups, ..Sources::fresh() }.identify(&empty_hosts("3.5.21"));
-    assert_eq!(found(vec![own.clone()]).best_backup(), Some(&own));
-    assert_eq!(found(vec![own, backup("b2", 20, Some(staging_record()))]).best_backup(), None);
+    assert_eq!(found(vec![own.clone()]).latest(), Some(&own));
+    assert_eq!(found(vec![own, backup("b2", 20, Some(staging_record()))]).latest(), None);
 }
 
 #[test]
@@ -284,7 +284,7 @@ fn the_backups_alone_show_a_loss() {
         let sources = Sources { backups: vec![backup("b1", 10, record)], ..Sources::fresh() }.keys(Vec::new());
         let found = sources.identify(&with_data(prod(), PROD, 1));
         assert_eq!(found.data, DataVerdict::Lost);
-        assert_eq!(found.best_backup().unwrap().id, "b1");
+        assert_eq!(found.latest().unwrap().id, "b1");
     }
 }
 

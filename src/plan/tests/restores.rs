@@ -353,7 +353,8 @@ fn restored_data_that_is_in_place_is_not_replaced_again() {
         }
         case
     };
-    let only_started = ["mark-replacement", "start-together", "finish", "compare-restored", "end-replacement"];
+    let only_started =
+        ["mark-replacement", "start-together", "finish", "compare-restored", "final-backup", "end-replacement"];
     assert_eq!(action_types(&in_place(&NAMES).plan().unwrap()), only_started);
     assert_snapshot!(in_place(&["m1", "m2"]).refused("served-meanwhile"));
     let mut from_scratch = in_place(&["m1", "m2"]);
@@ -383,7 +384,7 @@ fn interrupted_start_replaces_nothing_again() {
     let case = restore(healthy("3.2.32"), backup("3.2.32")).interrupted(ReplacementPhase::Starting);
     assert_eq!(
         action_types(&case.plan().unwrap()),
-        ["start-together", "finish", "compare-restored", "end-replacement"]
+        ["start-together", "finish", "compare-restored", "final-backup", "end-replacement"]
     );
 }
 
@@ -394,7 +395,10 @@ fn later_phases_only_start_members() {
         // Nothing is staged any more, so neither the packed data nor disk space for it is needed.
         case.situation = case.situation.facts("m1", |facts| facts.data_dir.free = Bytes::mebi(1));
         let plan = case.plan().unwrap();
-        assert_eq!(action_types(&plan), ["start-together", "finish", "compare-restored", "end-replacement"]);
+        assert_eq!(
+            action_types(&plan),
+            ["start-together", "finish", "compare-restored", "final-backup", "end-replacement"]
+        );
         case.situation = absent(case.situation, "m3");
         case.refused("member-found");
     }
@@ -459,7 +463,7 @@ fn undeclared_member_is_a_decision() {
         fourth.name = "m4".to_owned();
         etcd.members.push(fourth);
     });
-    assert_eq!(decisions(&restore(situation, backup("3.2.32"))), ["old-members-stopped", "revisions-go-back"]);
+    assert_eq!(decisions(&restore(situation, backup("3.2.32"))), ["old-members-stopped"]);
 }
 
 #[test]
@@ -594,18 +598,18 @@ fn revision_warning(case: &RestoreCase) -> Option<String> {
 }
 
 #[test]
-fn kubernetes_data_is_bumped_where_that_works_unless_0_is_given() {
+fn kubernetes_data_is_bumped_unless_0_is_given() {
     let warning = |version, bump| revision_warning(&restore(healthy(version), kubernetes_snapshot(version, bump)));
     let plan = |version, bump| restore(healthy(version), kubernetes_snapshot(version, bump)).plan().unwrap();
     assert_eq!(plan("3.5.37", None).replacement().unwrap().bump_revision, Some(1_000_000_000));
     assert_eq!(warning("3.5.37", None), None);
     assert_eq!(plan("3.5.37", Some(0)).replacement().unwrap().bump_revision, None);
     assert_eq!(plan("3.5.37", Some(0)).approving_arguments()[2], "-bump-revision=0");
-    assert_eq!(plan("3.4.23", None).replacement().unwrap().bump_revision, None);
+    assert_eq!(plan("3.4.23", None).replacement().unwrap().bump_revision, Some(1_000_000_000));
     assert_eq!(warning("3.5.37", Some(1_000_000_000)), None);
     let too_small = restore(healthy("3.5.37"), kubernetes_snapshot("3.5.37", Some(1)));
     assert!(too_small.refused("bump-revision-supported").contains("too small"));
-    assert!(warning("3.4.23", None).unwrap().contains("restart the API servers"));
+    assert!(warning("3.5.37", Some(0)).unwrap().contains("restart the API servers"));
 }
 
 #[test]
@@ -624,8 +628,7 @@ fn a_bump_that_cannot_be_performed_is_refused() {
         let refusals = restore(healthy(version), source).plan().unwrap_err();
         refusals.into_iter().find(|refusal| refusal.rule == "bump-revision-supported").unwrap()
     };
-    let too_old = refusal("3.4.23", backup("3.4.23"));
-    assert!(too_old.observed.contains("3.4.23 cannot bump") && too_old.joined_fix().contains("3.4.27"), "{too_old:?}");
+
     let has_v2 = refusal("3.5.37", with_v2("3.5.37"));
     assert!(
         has_v2.joined_fix().contains("backup export -out=snapshot.db") && has_v2.joined_fix().contains("5eed5eed"),

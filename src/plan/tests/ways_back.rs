@@ -16,6 +16,7 @@ use crate::formats::options::Sources;
 use crate::plan::commands::apply::kinds::{ChangeKind, ORDER};
 use crate::plan::commands::recover::RecoveryRequest;
 use crate::plan::commands::rollback::{self, Rollback, RollbackMethod, RollbackRequest};
+use crate::plan::model::ClusterOp;
 use crate::plan::model::RestoreChoices;
 use crate::plan::model::{Action, ClusterPart, Fate, Plan, Refusal, WayBack};
 use crate::plan::preconditions::needs::{Gathered, NoPlan, Watchers};
@@ -230,7 +231,7 @@ fn check_pair(kind: ChangeKind, way: WayBack) -> Result<(), String> {
         }
     }
     let expected = match (kind, way) {
-        (ChangeKind::Users, WayBack::Restore) => (ClusterPart::Users, Fate::Stays),
+        (ChangeKind::Users, WayBack::Restore | WayBack::Points) => (ClusterPart::Users, Fate::Stays),
         (ChangeKind::Users, _) if way.rewinds_data() => (ClusterPart::Users, Fate::AsDeclared),
         (ChangeKind::Tools, WayBack::Rollback | WayBack::Points | WayBack::Restore) => {
             (ClusterPart::Tools, Fate::GoesBack)
@@ -317,4 +318,19 @@ fn rollback_points_bump_the_revision_and_keep_the_holdings() {
     assert_eq!(open(ordinary), [""; 0]);
     assert_eq!(planned(&watchers(None, true)).unwrap().revision_bump(), Some(1_000_000_000));
     assert_eq!(planned(&watchers(Some(0), false)).unwrap().revision_bump(), None);
+}
+
+#[test]
+fn todays_data_is_read_after_the_stop_and_carried_over_before_any_start() {
+    let situation = upgraded(NEW, 3).situation;
+    let mut plan = roll_back(&situation, RollbackMethod::Points, &Watchers::default()).unwrap();
+    let effects: Vec<String> =
+        plan.operations().map(|operation| crate::journal::OperationRef::new(None, operation).effect).collect();
+    let order =
+        ["backup", "stop-all", "carry-over", "replace-data", "start-together", "final-backup", "end-replacement"];
+    assert!(order.map(|name| effects.iter().position(|effect| effect == name).unwrap()).is_sorted(), "{effects:?}");
+
+    assert!(!plan.lacks_carry_over());
+    plan.rungs[0].steps.retain(|step| !matches!(step.action, Action::Cluster(ClusterOp::CarryOver(_))));
+    assert!(plan.lacks_carry_over());
 }

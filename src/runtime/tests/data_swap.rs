@@ -103,8 +103,8 @@ async fn the_old_data_is_restored_and_the_new_data_is_kept() {
     assert_eq!((member.db("").as_str(), member.db(".quorate-replaced-01J-run_2").as_str()), ("old", "new"));
     assert_eq!(read(&format!("{}/member/snap/db", member.point)), "old", "the rollback point is unchanged");
     assert!(!member.replace().await.unwrap().replaced, "it is already replaced");
-    // Staging again finds that the copy is in place and has not been run on.
-    assert!(!member.stage().await.unwrap().copied);
+    // A later run edits the staged copy again, so it needs a new one.
+    assert!(member.stage().await.unwrap().copied);
     unmark_replacement(&member.fixture.host, member.to()).await.unwrap();
     unmark_replacement(&member.fixture.host, member.to()).await.unwrap();
     let mut names: Vec<_> = fs::read_dir(member.fixture.path("m1"))

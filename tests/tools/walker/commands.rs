@@ -44,7 +44,7 @@ impl Walk<'_> {
         let args: &[&str] = if by_points { &["rollback", "-points"] } else { &["rollback"] };
         let held = self.hand_over_lock();
         let key = format!("{WRITTEN_AFTER_BACKUP}/{}", self.counts.changes);
-        let put = |endpoint: String| self.client.etcdctl(&endpoint, &["put", &key, "value"]);
+        let put = |endpoint| self.client.etcdctl(&endpoint, &["put", &key, "value"]);
         let is_written = by_points && self.client.any_healthy_endpoint().and_then(put).is_ok();
         let ran = self.change(args, None)?;
         self.check_still_held(held.as_ref(), &ran)?;

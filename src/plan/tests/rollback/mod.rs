@@ -237,6 +237,7 @@ const POINTS_ROLLBACK_STEPS: [&str; 15] = [
     "end",
 ];
 
+/// Leaves out the steps that keep today's data, which have their own test.
 fn shape(plan: &Plan) -> Vec<&'static str> {
     let word = |step: &Step| match &step.action {
         Action::Cluster(ClusterOp::Preflight { .. }) => "preflight",
@@ -252,7 +253,13 @@ fn shape(plan: &Plan) -> Vec<&'static str> {
         Action::Cluster(ClusterOp::EndReplacement { .. }) => "end",
         other => panic!("{other:?}"),
     };
-    plan.steps().map(word).collect()
+    let keeps_data = |step: &&Step| {
+        matches!(
+            step.action,
+            Action::Cluster(ClusterOp::Backup(_) | ClusterOp::CarryOver(_) | ClusterOp::FinalBackup(_))
+        )
+    };
+    plan.steps().filter(|step| !keeps_data(step)).map(word).collect()
 }
 
 #[test]
