@@ -49,11 +49,10 @@ pub(super) enum Stage {
 }
 
 impl Draft {
-    /// `file` is a private copy of the database that the hosts have.
-    pub(super) async fn open(file: NamedTempFile, cluster: StoredCluster) -> Result<Self, ExecuteError> {
-        let path = file.path().to_owned();
-        let handle = file.reopen().map_err(|error| BackupError::file(&path, &error))?;
-        let (editor, unedited) = blocking(&path, move || {
+    /// `file` is a private copy of the database that the hosts have. Errors name its `source`.
+    pub(super) async fn open(file: NamedTempFile, source: &Path, cluster: StoredCluster) -> Result<Self, ExecuteError> {
+        let handle = file.reopen().map_err(|error| BackupError::file(file.path(), &error))?;
+        let (editor, unedited) = blocking(source, move || {
             let editor = DatabaseEditor::open(handle)?;
             let unedited = editor.patch_from(editor.original_pages())?;
             Ok((editor, unedited))

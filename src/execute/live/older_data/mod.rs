@@ -38,7 +38,9 @@ impl OlderData for World {
         let peer_urls =
             action.members.iter().map(|(name, member)| (name.clone(), member.peer_urls.clone())).collect_map();
         let cluster = StoredCluster::new(&peer_urls, &format!("quorate-restore-{id}"));
-        let open = async { Draft::open(backup::copy_database(opened, self.copies_dir()?).await?, cluster).await };
+        let open = async {
+            Draft::open(backup::copy_database(opened, self.copies_dir()?).await?, &opened.kept.path, cluster).await
+        };
         let (draft, today) = tokio::try_join!(open, Today::while_running(self, turn))?;
         self.keep_draft(turn, draft, today).await
     }

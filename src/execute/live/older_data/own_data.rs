@@ -57,7 +57,9 @@ impl<'w> OwnData<'w> {
         let newest = databases.first().ok_or(ExecuteError::NoMembers)?;
         let copy = newest.copy(world, turn).await?.ok_or_else(|| newest.files.unreadable("the database"))?;
         let cluster = cluster_of(&databases, copy.path()).await?;
-        let (mut draft, (v2_store, log)) = tokio::try_join!(Draft::open(copy, cluster), read_log(newest, unapplied))?;
+        let source = std::path::PathBuf::from(newest.path());
+        let (mut draft, (v2_store, log)) =
+            tokio::try_join!(Draft::open(copy, &source, cluster), read_log(newest, unapplied))?;
         draft.v2_store = v2_store;
         draft.log = log;
         Ok(Self { world, source: newest.files.member.clone(), draft })

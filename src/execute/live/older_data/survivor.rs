@@ -58,7 +58,7 @@ async fn take_newer_data(
     targets: &[(MemberName, DataLocation)],
 ) -> Result<Holdings, ExecuteError> {
     let copy = backup::copy_database(stored, world.copies_dir()?).await?;
-    let mut newer = Draft::open(copy, own.draft.cluster.clone()).await?;
+    let mut newer = Draft::open(copy, &stored.kept.path, own.draft.cluster.clone()).await?;
     let of_store = newer.original_holdings();
     let revision = own_revision(world, turn, &mut own.draft, of_store.revision).await?;
     let position = DataPosition { revision: Some(revision), raft_index: own.draft.log.end.index };

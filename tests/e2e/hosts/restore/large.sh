@@ -17,7 +17,7 @@ add_to_cluster "release { url = \"file://$RELEASES/etcd-v\${version}-linux-\${ar
 pid=$(on_host h1 pgrep -x etcd)
 
 log "a snapshot with the right checksum, on which etcd does not start"
-head -c -32 "$WORK/large.db" | LC_ALL=C sed 's|\x10/registry/health|\x7f/registry/health|' >"$WORK/damaged"
+head -c -32 "$WORK/large.db" | LC_ALL=C sed 's|\x10/registry/health\x10.|\x10/registry/health\x12\x00|' >"$WORK/damaged"
 { cat "$WORK/damaged" && openssl dgst -sha256 -binary "$WORK/damaged"; } >"$WORK/damaged.db"
 run_expect 1 quorate restore -auto-approve "$WORK/damaged.db"
 assert_contains "$OUT" "No member stops until a test restore has passed"

@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# Restores a whole cluster from a backup: with v3 keys, v2 keys or both, to the version from before an upgrade, and with
-# both etcdctl and etcdutl.
+# Restores a whole cluster from a backup: with v3 keys, v2 keys or both, and to the version from before an upgrade.
 # suite: full
 # runs: first
 . "$(dirname "$0")/../../../prelude.sh"

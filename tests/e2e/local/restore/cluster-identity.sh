@@ -4,6 +4,7 @@
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support interrupted restore
+accept revisions-go-back
 
 # refused_unchanged TEXT ARG...: checks that the command is refused with TEXT and that no member is stopped or started.
 refused_unchanged() {

@@ -43,7 +43,7 @@ run_expect 0 quorate apply -auto-approve
 declare_password current
 
 log "rollback points from before the password was changed"
-run_expect 0 quorate rollback -points -auto-approve
+run_expect 0 quorate rollback -points -restore-users -auto-approve
 assert_contains "$OUT" "As declared: users"
 only_the_current_password_works
 

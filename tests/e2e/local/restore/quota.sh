@@ -27,7 +27,7 @@ log_reaches "$last"
 stop_service
 run_expect 0 quorate defrag -compact -auto-approve
 set_quota 10000000
-run_expect 0 quorate restore -to-time=latest -bump-revision=0 -auto-approve
+run_expect 0 quorate restore "-to-revision=$last" -bump-revision=0 -auto-approve
 assert_contains "$OUT" "the history before revision $last is left out"
 assert_eq "$(revision) $(count /rewritten/)" "$last 4" "the revision and the keys"
 accepts_writes
