@@ -49,9 +49,9 @@ pub fn wal(bytes: &[u8]) {
     }
     assert!(scan.pending() <= bytes.len());
 
-    let mut tail = TailScan::new(KeptEntries { v2_after: Some(RaftIndex(0)), v3_after: Some(RaftIndex(0)) });
+    let mut tail = TailScan::new(KeptEntries { applied: RaftIndex(0), v3_writes: true, v2_after: Some(RaftIndex(0)) });
     tail.feed(bytes);
-    assert!(tail.result().is_none_or(|tail| tail.payloads.concat().len() <= bytes.len()));
+    assert!(tail.result().is_none_or(|tail| tail.v3_writes() <= bytes.len()));
 }
 
 /// Parses an etcd config file.

@@ -112,38 +112,48 @@ impl RaftSnapshotFile {
     }
 }
 
-/// Returns raft's configuration for this cluster, as a WAL records it.
-pub(crate) fn configuration_of(cluster: &StoredCluster) -> Vec<u8> {
-    Configuration { voters: cluster.voters(), learners: Vec::new() }.encode_to_vec()
+/// The v2 store of a raft snapshot, with raft's configuration. It has etcd's own keys below `/0`, and those of clients below `/1`.
+#[derive(Clone)]
+pub(crate) struct V2Store {
+    store: Value,
+    configuration: Configuration,
 }
 
-/// The v2 store of a raft snapshot. It has etcd's own keys below `/0`, and those of clients below `/1`.
-#[derive(Clone)]
-pub(crate) struct V2Store(Value);
-
+/// What a member has before its first raft snapshot.
 impl Default for V2Store {
     fn default() -> Self {
-        let mut root = directory("/", Map::new());
-        root["Children"]["1"] = directory("/1", Map::new());
-        Self(json!({ "Root": root }))
+        let namespaces = ["0", "1"].map(|name| (name.to_owned(), directory(&format!("/{name}"), Map::new())));
+        Self {
+            store: json!({ "Root": directory("/", Map::from_iter(namespaces)) }),
+            configuration: Configuration::default(),
+        }
     }
 }
 
 impl V2Store {
     /// Returns `None` if the file is damaged.
     pub fn of_snapshot(file: &[u8]) -> Option<Self> {
-        let store: Value = serde_json::from_slice(&unseal(file)?.store).ok()?;
-        store["Root"]["Children"].is_object().then_some(Self(store))
+        let Snapshot { store, metadata } = unseal(file)?;
+        let store: Value = serde_json::from_slice(&store).ok()?;
+        store["Root"]["Children"].is_object().then_some(Self { store, configuration: metadata.configuration })
     }
 
-    /// Returns the name and the content of a raft snapshot at `position`, with this store and these members.
-    pub fn to_snapshot(&self, cluster: &StoredCluster, position: RaftPosition) -> (String, Vec<u8>) {
-        let mut store = self.0.clone();
-        store["Root"]["Children"]["0"] = own_keys(cluster);
+    pub fn with_members_of(mut self, cluster: &StoredCluster) -> Self {
+        self.store["Root"]["Children"]["0"] = own_keys(cluster);
+        self.configuration = Configuration { voters: cluster.voters(), learners: Vec::new() };
+        self
+    }
+
+    /// Returns raft's configuration, as a WAL records it.
+    pub fn configuration(&self) -> Vec<u8> {
+        self.configuration.encode_to_vec()
+    }
+
+    /// Returns the name and the content of a raft snapshot at `position`.
+    pub fn to_snapshot(&self, position: RaftPosition) -> (String, Vec<u8>) {
         let RaftPosition { index: RaftIndex(index), term: RaftTerm(term) } = position;
-        let configuration = Configuration { voters: cluster.voters(), learners: Vec::new() };
-        let snapshot = Snapshot { store: store.to_string().into(), metadata: Metadata { configuration, index, term } };
-        (format!("{term:016x}-{index:016x}.snap"), seal(&snapshot))
+        let metadata = Metadata { configuration: self.configuration.clone(), index, term };
+        (format!("{term:016x}-{index:016x}.snap"), seal(&Snapshot { store: self.store.to_string().into(), metadata }))
     }
 }
 

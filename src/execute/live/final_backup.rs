@@ -214,6 +214,6 @@ async fn has_writes_outside_database(source: &MemberDatabase<'_>) -> bool {
     let MemberFiles { host, member_dir, wal_dir, .. } = &source.files;
     let has_v2_keys =
         inspect_log(host, member_dir, wal_dir).await.is_ok_and(|log| log.may_have_v2_requests || log.has_v2_keys);
-    let kept = KeptEntries { v2_after: None, v3_after: Some(source.applied.index) };
-    has_v2_keys || wal::read_tail(host, wal_dir, kept).await.is_none_or(|tail| tail.has_v3_writes())
+    let kept = KeptEntries { applied: source.applied.index, v3_writes: true, v2_after: None };
+    has_v2_keys || wal::read_tail(host, wal_dir, kept).await.is_none_or(|tail| tail.v3_writes() > 0)
 }

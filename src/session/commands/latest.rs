@@ -29,8 +29,10 @@ fn choose(observer: &Observer<'_>) -> Result<Latest, BackupError> {
     let scope = observer.store.backup_scope();
     let own = scope.own(repository.list()?);
     let log = observer.store.change_log();
-    let known = candidates(observer, &repository, &own)?.iter().map(|backup| backup.manifest.known()).collect();
-    let known = log.credible_catalog()?.add_ends(known);
+    let catalog = log.credible_catalog()?;
+    let log_bases: Vec<&str> = catalog.bases().map(|(_, base)| base.backup.as_str()).collect();
+    let candidates = candidates(observer, &repository, &own, &log_bases)?;
+    let known = catalog.add_ends(candidates.iter().map(|backup| backup.manifest.known()).collect());
     let restorable = log.restorable()?;
     if let Some(newest) = newest_sound(scope.record.as_ref(), &known) {
         let moment = if newest.is_moment { parse_replayed_id(&newest.id) } else { None };
@@ -50,11 +52,13 @@ fn choose(observer: &Observer<'_>) -> Result<Latest, BackupError> {
     }
 }
 
-/// Leaves out the backups that the declared version cannot restore, and those whose origin is in doubt.
+/// Leaves out the backups that the declared version cannot restore, and those whose origin is in doubt. One of `log_bases` stays,
+/// so that a change log with newer writes is refused instead of being passed over.
 fn candidates<'b>(
     observer: &Observer<'_>,
     repository: &Repository,
     own: &'b [StoredBackup],
+    log_bases: &[&str],
 ) -> Result<Vec<&'b StoredBackup>, BackupError> {
     let trust = observer.store.trust();
     let mut accepted = Vec::new();
@@ -65,7 +69,7 @@ fn candidates<'b>(
             continue;
         }
         let doubts = doubts_about(backup, repository, observer.state, &trust)?;
-        if trust.refuses(&doubts).is_none() {
+        if trust.refuses(&doubts).is_none() || log_bases.contains(&manifest.id.as_str()) {
             let is_dated_in_future = trust.passes_over(&doubts).is_some();
             accepted.push((backup, is_dated_in_future));
         }

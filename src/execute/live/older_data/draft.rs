@@ -13,13 +13,13 @@ use crate::etcd::{BoltError, DatabaseEdit, DatabaseEditor, Holdings, SnapshotDb,
 use crate::execute::interfaces::environment::{EditedData, ExpectedKeys};
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::live::world::World;
-use crate::observe::snap_file::{V2Store, configuration_of};
+use crate::observe::snap_file::V2Store;
 use crate::observe::wal::format::new_log::{LogTail, new_log};
 use crate::plan::changes::going_back::revisions::NARROW_MARGIN;
 use crate::plan::model::Plan;
 use crate::runtime::data_patch::{DataPatch, apply_patch};
 use crate::runtime::stored_data::{DataGeneration, DataLocation};
-use crate::units::{Bytes, MemberId, MemberName, RaftPosition, Revision, Sha256};
+use crate::units::{Bytes, MemberId, MemberName, RaftIndex, RaftPosition, Revision, Sha256};
 
 /// Restored members are compared with every key of a smaller database.
 const MAX_COMPARED_SIZE: Bytes = Bytes::mebi(32);
@@ -107,10 +107,12 @@ impl Draft {
         let editor = Arc::clone(&self.editor);
         let cluster = self.cluster.clone();
         let reached = reached.at_least(self.log.end);
+        let applied_entries = self.log.applied_entries();
         let (position, edited) = blocking(self.path(), move || {
             let mut editor = editor.lock();
             let position = reached.at_least(editor.original().applied_position()?).start_of_new_log(is_certain);
-            editor.edit(&DatabaseEdit { holdings: &holdings, bumped_to, cluster: &cluster, position })?;
+            let applied = RaftPosition { index: RaftIndex(position.index.0 + applied_entries), ..position };
+            editor.edit(&DatabaseEdit { holdings: &holdings, bumped_to, cluster: &cluster, position: applied })?;
             let has_other_holdings = editor.has_other_holdings();
             Ok((
                 position,
@@ -131,14 +133,17 @@ impl Draft {
     ) -> Result<(), ExecuteError> {
         let database = self.editor.lock().patch_from(self.installed_pages);
         let database = database.map_err(|error| BackupError::not_a_snapshot(self.path(), &error))?;
-        let raft_snapshot = self.v2_store.to_snapshot(&self.cluster, self.position);
+        // A log with v2 requests brings the store's members up to date by itself.
+        let store = self.v2_store.clone();
+        let store = if self.log.has_v2_requests() { store } else { store.with_members_of(&self.cluster) };
+        let raft_snapshot = store.to_snapshot(self.position);
         let each = targets.iter().map(async |(name, location)| {
             let member =
                 self.cluster.members.get(name).ok_or_else(|| ExecuteError::UnknownMember { member: name.clone() })?;
             let patch = DataPatch {
                 database: &database,
                 raft_snapshot: &raft_snapshot,
-                wal: self.wal_of(&self.cluster, MemberId(member.id)),
+                wal: new_log((MemberId(member.id), self.cluster.id), self.position, store.configuration(), &self.log),
                 is_draft: stage == Stage::Draft,
                 old_meta_pages: (location.generation == DataGeneration::InPlace).then_some(self.original_meta_pages),
             };
@@ -149,16 +154,14 @@ impl Draft {
         Ok(())
     }
 
-    fn wal_of(&self, cluster: &StoredCluster, member: MemberId) -> (String, Vec<u8>) {
-        new_log((member, cluster.id), self.position, configuration_of(cluster), &self.log.payloads)
-    }
-
     /// Starts etcd on a copy that differs only in its members, so that it needs no peers and contacts none. Returns its revision.
     pub(super) async fn test(&self, tools: &Tools<'_>, scratch: &Path) -> Result<Revision, ExecuteError> {
         let alone = backup::lone_cluster();
         let position = self.position;
-        let wal = self.wal_of(&alone, MemberId(alone.voters()[0]));
-        let raft_snapshot = self.v2_store.to_snapshot(&alone, position);
+        let store = V2Store::default().with_members_of(&alone);
+        let log = self.log.clone().only_v3_writes();
+        let wal = new_log((MemberId(alone.voters()[0]), alone.id), position, store.configuration(), &log);
+        let raft_snapshot = store.to_snapshot(position);
         let editor = Arc::clone(&self.editor);
         let regroup = move |copy: &std::fs::File| editor.lock().regroup_copy(copy, &alone, position);
         let files = backup::DataFiles { database: self.path(), raft_snapshot, wal };

@@ -128,8 +128,9 @@ async fn read_log(database: &MemberDatabase<'_>, unapplied: Unapplied) -> Result
     };
     let snapshot_index = newest.map(|(index, _)| index).unwrap_or_default();
     let kept = KeptEntries {
+        applied: applied.index.max(snapshot_index),
+        v3_writes: unapplied == Unapplied::Keep,
         v2_after: files.may_have_v2_requests.then_some(snapshot_index),
-        v3_after: (unapplied == Unapplied::Keep).then_some(applied.index.max(snapshot_index)),
     };
     let log = wal::read_tail(host, wal_dir, kept).await.ok_or_else(|| database.files.unreadable("the WAL"))?;
     Ok((store, log))

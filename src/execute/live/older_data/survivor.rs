@@ -42,7 +42,7 @@ pub(super) async fn edit(
     holdings.take_later_accounts(&of_store);
     take_users_of_others(world, turn.member, own.draft.cluster.id, &mut holdings).await;
     // Writes that etcd has yet to apply must get the revisions that clients have seen, so the bump has to wait for them.
-    let bump = if own.draft.log.has_v3_writes() { None } else { bump };
+    let bump = if own.draft.log.v3_writes() > 0 { None } else { bump };
     let bumped_to = bump.map(|amount| Revision(holdings.revision.0.saturating_add(amount)));
     let reached = turn.plan.raft_reached.unwrap_or_default();
     let edited = own.draft.edit(holdings, bumped_to, reached, false).await.map_err(unprepared)?;
@@ -83,8 +83,8 @@ async fn own_revision(
 ) -> Result<Revision, ExecuteError> {
     let holdings = draft.original_holdings();
     // Each entry adds one revision at most.
-    let highest = Revision(holdings.revision.0 + draft.log.payloads.len() as u64);
-    if !draft.log.has_v3_writes() || stored < holdings.revision || stored > highest {
+    let highest = Revision(holdings.revision.0 + draft.log.v3_writes() as u64);
+    if highest == holdings.revision || stored < holdings.revision || stored > highest {
         return Ok(holdings.revision);
     }
     // Only etcd can tell which of them do.

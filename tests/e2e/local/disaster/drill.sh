@@ -80,7 +80,7 @@ assert_contains "$OUT" "such as $backup"
 log "a real rebuild in the directory of a drill ignores the copies"
 SPEC=$WORK/drill
 refuses cluster-is-new apply -auto-approve
-run_expect 0 quorate restore -auto-approve -to-time=latest
+run_expect 0 quorate restore -accept=old-members-stopped -auto-approve -to-time=latest
 assert_contains "$OUT" "Keep them off"
 assert_eq "$(owner) $(identity)" "prod $prod_identity" "the rebuilt cluster"
 at prod start_manually m1

@@ -21,8 +21,8 @@ stop_service
 run_expect 2 quorate drift -json
 moment=$(json "$WORK/OUT" '.drift.causes[0].cures[0].steps[0].args[1]')
 assert_contains "$moment" -r22
-refuses data-kept restore -auto-approve -to-time=latest
-run_expect 0 quorate restore -auto-approve "$moment"
+run_expect 0 quorate restore -auto-approve latest
+assert_contains "$OUT" "restore $moment"
 assert_eq "$(count_keys)" 20 "keys after the restore"
 run_expect 0 quorate plan -detailed-exitcode
 

@@ -55,7 +55,7 @@ put_everywhere second
 stop_all
 truncate_database m1
 wal=$(echo "$SPEC"/members/m2/data/member/wal/*.wal)
-printf '#' | dd of="$wal" bs=1 seek="$(grep -abo -m 1 first "$wal" | sed -n '1s/:.*//p')" conv=notrunc status=none
+printf '#' | dd of="$wal" bs=1 seek="$(grep -abo -m 1 second "$wal" | sed -n '1s/:.*//p')" conv=notrunc status=none
 mkdir "$WORK/bin"
 ln -s "$(type -P false)" "$WORK/bin/unshare"
 PATH=$WORK/bin:$PATH run_expect 1 quorate recover -from=m2 -auto-approve

@@ -94,12 +94,13 @@ use_process_spec cut 'soak = "300ms"' 'verify = "hash"'
 apply 3.1.20
 put_data_v3
 turn none 1 outcome ready-data
+turn none 1 intent carry-over
 # The simulation covers every line.
 case $((RANDOM % 2)) in
   0) turn markers 1 outcome replace-data ;;
   1) turn markers 1 outcome start-together ;;
 esac
 turn markers $((RANDOM % 2 + 2)) outcome mark-replacement
-# By line 20, all hosts have their marker files.
-turn markers $((RANDOM % 15 + 20))
+# By line 28, all hosts have their marker files.
+turn markers $((RANDOM % 15 + 28))
 a_member_came_up_by_itself

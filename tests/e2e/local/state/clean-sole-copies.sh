@@ -5,7 +5,7 @@ use_support identity
 
 # Prints the directories that are set aside, and whose database has the text.
 set_aside_with() { find "$SPEC/members/m1" -path '*/data.quorate-replaced-*/db' -exec grep -laF "$1" {} + || true; }
-restore() { run_expect 0 quorate restore -auto-approve -accept=revisions-go-back "$backup"; }
+restore() { run_expect 0 quorate restore -auto-approve "$backup"; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" "$IDENTITY_VERSION"
 create_cluster prod prod
@@ -39,9 +39,9 @@ restore
 run_expect 0 quorate clean -auto-approve
 assert_contains "$OUT" "writes that no backup has"
 assert_file "$(set_aside_with only-on-the-host)"
-assert_file "$(set_aside_with after-the-backup | head -n 1)"
 assert_file "$(set_aside_with in-a-damaged-backup)"
 assert_no_output "data that a backup has" set_aside_with in-the-backup
+assert_no_output "data that the backup of the stopped member has" set_aside_with after-the-backup
 
 run_expect 0 quorate clean -auto-approve -include-rollback
 assert_no_output "data after -include-rollback" set_aside_with owner
