@@ -24,6 +24,7 @@ pub(crate) enum AsideData {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct LastWrite {
     pub cluster_id: ClusterId,
-    /// 0 if the WAL has no write.
     pub index: RaftIndex,
+    /// The WAL has no write at all, so the data is as a restore has left it.
+    pub precedes_log: bool,
 }

@@ -20,7 +20,7 @@ use crate::observe::wal::read_aside;
 use crate::plan::model::MissingParts;
 use crate::site::{Site, check_path};
 use crate::spec::model::{Cluster, Container, Runtime};
-use crate::units::{ClusterIdentity, MemberName, RaftIndex};
+use crate::units::{ClusterIdentity, MemberName};
 
 pub(crate) struct MemberInstallation<'a> {
     host: &'a Host,
@@ -77,7 +77,7 @@ impl<'a> MemberInstallation<'a> {
         places.extend(site.service.home().and_then(|home| Some(format!("{home}{suffix}{}", dir.strip_prefix(home)?))));
         for place in places {
             if let AsideData::Log(last_write) = read_aside(self.host, &place).await {
-                return last_write.index == RaftIndex(0);
+                return last_write.precedes_log;
             }
         }
         false

@@ -101,7 +101,11 @@ async fn list_all(host: &Host, dir: &str) -> Option<String> {
 async fn last_write(host: &Host, dir: &str, newest: &str) -> Option<LastWrite> {
     let scan = scan_file(host, &format!("{dir}/{newest}")).await?;
     // The older files are not read, so their last entry counts as a write.
-    let (_, first_index) = parse_name(newest)?;
+    let (sequence, first_index) = parse_name(newest)?;
     let in_older_files = RaftIndex(first_index.saturating_sub(1));
-    Some(LastWrite { cluster_id: scan.result()?.cluster_id, index: scan.last_write().max(in_older_files) })
+    Some(LastWrite {
+        cluster_id: scan.result()?.cluster_id,
+        index: scan.last_write().max(in_older_files),
+        precedes_log: sequence == 0 && scan.last_write() == RaftIndex(0),
+    })
 }

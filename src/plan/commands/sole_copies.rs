@@ -98,7 +98,7 @@ mod tests {
     use crate::units::Bytes;
 
     fn log(cluster_id: u64, index: u64) -> AsideData {
-        AsideData::Log(LastWrite { cluster_id: ClusterId(cluster_id), index: RaftIndex(index) })
+        AsideData::Log(LastWrite { cluster_id: ClusterId(cluster_id), index: RaftIndex(index), precedes_log: false })
     }
 
     fn backed_up_to(index: u64) -> DataReplacement {

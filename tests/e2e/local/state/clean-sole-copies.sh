@@ -5,15 +5,19 @@ use_support identity
 
 # Prints the directories that are set aside, and whose database has the text.
 set_aside_with() { find "$SPEC/members/m1" -path '*/data.quorate-replaced-*/db' -exec grep -laF "$1" {} + || true; }
-restore() { run_expect 0 quorate restore -auto-approve "$backup"; }
+restore() { run_expect 0 quorate restore -auto-approve "$@" "$backup"; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" "$IDENTITY_VERSION"
 create_cluster prod prod
 sed -i 's/^keep = 1/keep = 7/' "$SPEC/test.auto.hclvars"
 backup=$(back_up)
 
-log "a cluster that is down gets no backup before a restore"
+log "a restore takes no backup"
 m1 put order only-on-the-host
+restore -skip-backup
+
+log "a cluster that is down is backed up from its files"
+m1 put order while-down
 stop_manually m1
 restore
 
@@ -41,7 +45,8 @@ assert_contains "$OUT" "writes that no backup has"
 assert_file "$(set_aside_with only-on-the-host)"
 assert_file "$(set_aside_with in-a-damaged-backup)"
 assert_no_output "data that a backup has" set_aside_with in-the-backup
-assert_no_output "data that the backup of the stopped member has" set_aside_with after-the-backup
+assert_no_output "data that the backup of a stopped member has" set_aside_with after-the-backup
+assert_no_output "data that the backup of a stopped member has" set_aside_with while-down
 
 run_expect 0 quorate clean -auto-approve -include-rollback
 assert_no_output "data after -include-rollback" set_aside_with owner
