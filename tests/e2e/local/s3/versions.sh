@@ -60,9 +60,9 @@ assert_no_output "files that others can read" find "$WORK/recovered" -perm /077
 set_backup "to = \"$WORK/recovered\"" "${protected[@]}"
 assert_output "$backups" "the backups in the copy" listed
 run_page "${section#how-to/}"
-assert_output second "the key from the covered backup" ctl m1 get key --print-value-only
-run_expect 0 quorate restore -auto-approve -to-time=latest
 assert_output 'only in the log' "the key from the log" ctl m1 get key --print-value-only
+run_expect 0 quorate restore -auto-approve "$covered"
+assert_output second "the key from the covered backup" ctl m1 get key --print-value-only
 run_expect 0 quorate restore -auto-approve "$hidden"
 assert_output first "the key from the hidden backup" ctl m1 get key --print-value-only
 
