@@ -56,7 +56,7 @@ impl PartialDatabase {
         self.bolt.page_size
     }
 
-    pub fn pages(&self) -> u64 {
+    pub fn used_pages(&self) -> u64 {
         self.bolt.used_pages
     }
 

@@ -146,7 +146,7 @@ impl<'w> MemberDatabase<'w> {
                 }
             };
             let page_size = self.pages.page_size();
-            for request in requests(wanted, page_size, self.pages.pages()) {
+            for request in requests(wanted, page_size, self.pages.used_pages()) {
                 let Some(blocks) = read_blocks(self.files.host, &self.location, page_size, &request).await? else {
                     return Ok(None);
                 };

@@ -10,7 +10,7 @@ use crate::units::{Bytes, Sha256};
 
 const ID: &str = "20261121T120000Z-0a1b2c3d";
 
-const DATABASE: [u8; 100_000] = [3; 100_000];
+static DATABASE: [u8; 100_000] = [3; 100_000];
 
 struct Setup {
     site: Site,

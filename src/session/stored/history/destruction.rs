@@ -71,12 +71,12 @@ impl ClusterHistory<'_> {
             if run.begun().any(|operation| operation.transition().is_some()) {
                 begun = Some(Begun { backup: None });
             }
-            let backup = run.outcomes().filter_map(|(_, outcome)| match outcome.detail()? {
+            let mut backups = run.outcomes().filter_map(|(_, outcome)| match outcome.detail()? {
                 Detail::Backup { id, .. } => Some(id.clone()),
                 _ => None,
             });
             // The one from after the stop takes the place of the first.
-            let backup = backup.last();
+            let backup = backups.next_back();
             if begun.is_some() && backup.is_some() {
                 return Some(Begun { backup });
             }

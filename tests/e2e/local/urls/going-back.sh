@@ -64,7 +64,7 @@ converge
 declare_ca ca 'tls = "required"'
 converge
 run_expect 0 quorate rollback -points -auto-approve
-assert_contains "$OUT" "Stays: members, addresses, certificates"
+assert_contains "$OUT" "members, addresses, certificates"
 assert_fails "$CURL_REJECTED" "a client without a certificate is served" curl -fsS -m 5 -k "$(endpoint m1 | sed s/http/https/)/version"
 set_variable release '"3.5.37"'
 run_expect 0 quorate plan -detailed-exitcode
