@@ -33,11 +33,11 @@ pub async fn carry_over(performer: &mut Performer<'_>, step: &Step, order: &Carr
 
 /// A run that could take no backup before the stop is an emergency, which a store that is down must not hold up.
 pub async fn back_up_left_data(performer: &mut Performer<'_>, step: &Step, order: &FinalBackup) -> Performed {
-    let first = performer.first_backup.as_ref();
+    let first = performer.first_backup.as_ref().filter(|_| !matches!(order.of, LeftData::Superseded { .. }));
     let taken = performer.world.backups.take_final(&performer.turn_of_all(step)?, order, first).await;
     let why_not = match taken {
         Ok(Some(backup)) => {
-            performer.undo_hint = Some(undo_hint(performer, order, &backup));
+            performer.undo_hints.push(undo_hint(performer, order, &backup));
             return Ok(backup.detail.map_or_else(|| skipped("nothing was written after the first backup"), done));
         }
         Err(error) if first.is_some() => return Err(error),
@@ -45,8 +45,9 @@ pub async fn back_up_left_data(performer: &mut Performer<'_>, step: &Step, order
         Ok(None) => "no member has left a database that can be read".to_owned(),
     };
     let lacking = if first.is_some() { "the writes after this run's backup are" } else { "the previous data is" };
-    performer.undo_hint =
-        Some(Problem::observed(format!("{lacking} only on the hosts, in what was moved aside: {why_not}")));
+    performer
+        .undo_hints
+        .push(Problem::observed(format!("{lacking} only on the hosts, in what was moved aside: {why_not}")));
     Ok(skipped(&why_not))
 }
 
@@ -54,6 +55,7 @@ fn undo_hint(performer: &Performer<'_>, order: &FinalBackup, backup: &WholeBacku
     let WholeBackup { id, lacks_signature, later_writes_on, .. } = backup;
     let data = match order.of {
         LeftData::InPlace { .. } => "the data of the destroyed cluster",
+        LeftData::Superseded { .. } => "the data from before the interrupted restore",
         LeftData::Replaced { .. } | LeftData::Undone { .. } | LeftData::Survivor => {
             "the data that this run has replaced"
         }

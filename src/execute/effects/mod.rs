@@ -90,7 +90,7 @@ pub struct Performer<'a> {
     /// The backup that a final one completes.
     first_backup: Option<StoredBackup>,
     /// Names the backup of the data that the run has replaced, for its last lines.
-    undo_hint: Option<Problem>,
+    undo_hints: Vec<Problem>,
 }
 
 impl<'a> Performer<'a> {
@@ -116,7 +116,7 @@ impl<'a> Performer<'a> {
             is_survivor_bumped: false.into(),
             stopped_together: Vec::new(),
             first_backup: None,
-            undo_hint: None,
+            undo_hints: Vec::new(),
         }
     }
 
@@ -130,7 +130,7 @@ impl<'a> Performer<'a> {
         if let Some(note) = self.plan.warnings.iter().find(|note| has_succeeded && note.is(PlanRule::RevisionsGoBack)) {
             self.notice(Problem::observed("the revision has gone back").fixes(note.fixes.clone()));
         }
-        if let Some(hint) = &self.undo_hint {
+        for hint in &self.undo_hints {
             self.notice(hint.clone());
         }
     }

@@ -25,6 +25,11 @@ pub(super) async fn take(
     taken: Option<&StoredBackup>,
 ) -> Result<Option<WholeBackup>, ExecuteError> {
     let repository = Repository::of(&world.cluster.backup);
+    let lacks_signature = !world.cluster.backup_signers.is_empty() && world.signing_key.is_none();
+    let id = final_backup_id(run_of(turn, order));
+    if matches!(order.of, LeftData::Superseded { .. }) && repository.find(&id)?.is_some() {
+        return Ok(Some(WholeBackup { id, detail: None, lacks_signature, later_writes_on: None }));
+    }
     let first = repository.find(first_backup_id(turn, order))?;
     let template = first.as_ref().map(|first| &first.manifest);
     let mut locations = all_locations(world, &generations(turn, order))?;
@@ -34,7 +39,6 @@ pub(super) async fn take(
         None => newest_intact(world, turn, locations, taken).await?,
     };
     let Some(Found { files, left, later_writes_on }) = found else { return Ok(None) };
-    let lacks_signature = !world.cluster.backup_signers.is_empty() && world.signing_key.is_none();
     let database = match left {
         Left::Unchanged => {
             return Ok(Some(WholeBackup { id: turn.run.to_owned(), detail: None, lacks_signature, later_writes_on }));
@@ -102,10 +106,19 @@ async fn with_v2_keys<'w>(
     Ok(left.map(|left| Found { files, left, later_writes_on }))
 }
 
+/// Returns the run that the backup counts for.
+fn run_of<'a>(turn: &Turn<'a>, order: &'a FinalBackup) -> &'a str {
+    match &order.of {
+        LeftData::Superseded { id } => id,
+        _ => turn.run,
+    }
+}
+
 /// The first backup has the ID of the run that began the work.
 fn first_backup_id<'a>(turn: &Turn<'a>, order: &'a FinalBackup) -> &'a str {
     match &order.of {
         LeftData::Replaced { id } | LeftData::InPlace { first_backup: id } => id.as_deref().unwrap_or(turn.run),
+        LeftData::Superseded { id } => id,
         LeftData::Undone { .. } | LeftData::Survivor => turn.run,
     }
 }
@@ -114,6 +127,7 @@ fn generations(turn: &Turn<'_>, order: &FinalBackup) -> Vec<DataGeneration> {
     match &order.of {
         LeftData::InPlace { .. } | LeftData::Survivor => vec![DataGeneration::InPlace],
         LeftData::Replaced { id } => vec![DataGeneration::Replaced(id.as_deref().unwrap_or(turn.run).to_owned())],
+        LeftData::Superseded { id } => vec![DataGeneration::Replaced(id.clone())],
         LeftData::Undone { ids } => {
             ids.iter().cloned().chain([format!("{}.1", turn.run)]).map(DataGeneration::Replaced).collect()
         }
@@ -181,9 +195,10 @@ async fn store(
         },
     };
     let has_v2_keys = template.is_some_and(|first| first.v2.is_some());
+    let run = run_of(turn, order);
     let request = StoppedRequest {
         cluster: &world.cluster.name,
-        id: &final_backup_id(turn.run),
+        id: &final_backup_id(run),
         member: source.member,
         owner: wal::read_owner(source.host, &source.wal_dir).await,
         version: template.map_or(&order.version, |first| &first.server_version),
@@ -205,7 +220,10 @@ async fn store(
     let repository = Repository::of(&world.cluster.backup);
     let pending = repository.take_stopped(request, &world.scratch_dir).await?;
     let (stored, _) = repository.keep(pending, world.signing_key.as_ref(), &|_| ()).await?;
-    world.state.keep_backup_manifest(&stored.manifest.id, &stored.manifest.text())?;
+    // Another controller may have made the run that this one supersedes.
+    if run == turn.run || world.state.run(run).is_ok() {
+        world.state.keep_backup_manifest(&stored.manifest.id, &stored.manifest.text())?;
+    }
     Ok(stored)
 }
 

@@ -64,6 +64,8 @@ pub(crate) enum LeftData {
     InPlace { first_backup: Option<String> },
     /// A restore or a rollback has moved it aside. See [`Replacement::id`](super::Replacement::id).
     Replaced { id: Option<String> },
+    /// The interrupted restore with this ID has moved it aside, and this one has started over.
+    Superseded { id: String },
     /// It is the restored data, which this run or the interrupted ones with these IDs have moved aside.
     Undone { ids: BTreeSet<String> },
     /// The survivor of a lost quorum has it in place.

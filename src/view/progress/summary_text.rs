@@ -365,7 +365,7 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
             row(page, "kept", format!("each member's data on its host, as PATH.quorate-replaced-{run}"));
             for backup in summary.backups() {
                 let mut restore = summary.again.as_command("restore");
-                restore.words.push(backup.id.clone());
+                restore.words.extend(["-restore-users".to_owned(), backup.id.clone()]);
                 let to = &plan.summary.to;
                 row(page, "undo", fix!("run ", restore.invocation(), " with version = \"{to}\""));
             }

@@ -50,7 +50,8 @@ pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
             crate::plan::steps::backup::push_steps(from.input.cluster, from.survey, action, why, &mut steps);
         }
         stop_and_replace(from, &mut steps);
-    } else if from.records_phase {
+    } else if from.records_phase || from.replacement.has_holdings {
+        // The later steps learn from the marker that the data is no longer just the backup.
         steps.push(mark_starting_step(from));
     }
     start_and_verify(from, &mut steps);
@@ -167,6 +168,9 @@ fn start_and_verify(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let former_members = from.replacement.member_list.iter().map(|member| member.id).collect();
     let action = ClusterOp::CompareRestored { backup: Box::new(from.backup.clone()), former_members };
     steps.push(Step::new(action, why).takes(estimate::read(from.backup.size())));
+    if let Some(id) = from.replacement.over.clone().filter(|_| from.has_final_backup) {
+        steps.push(Step::final_backup(LeftData::Superseded { id }, &from.replacement.from));
+    }
     if from.has_final_backup && from.replacement.members.values().any(|member| !member.was_empty) {
         steps.push(Step::final_backup(LeftData::Replaced { id: from.id.clone() }, &from.replacement.from));
     }

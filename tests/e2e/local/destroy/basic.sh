@@ -29,7 +29,7 @@ answer 0 test
 assert_contains "$OUT" "is destroyed"
 assert_gone
 backup=$(newest_backup)
-assert_contains "$OUT" "restore $backup"
+assert_contains "$OUT" "restore -restore-users $backup"
 assert_file "$SPEC/members/m1.quorate-replaced-$backup/data/member/snap/db"
 assert_file "$SPEC/.quorate/runs/$backup/report.html"
 run_expect 0 quorate destroy

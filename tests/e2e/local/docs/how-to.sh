@@ -150,7 +150,7 @@ run_documented rewrite-settings 0 "quorate explain experimental-initial-corrupt-
 run_shown create 0 "quorate destroy" '/^  kept /,/^$/'
 BACKUP=$(basename "$(dirname "$(journal)")")
 run_documented create 0 "quorate destroy -cluster=test -auto-approve"
-run_documented create 0 "quorate restore ID"
+run_documented create 0 "quorate restore -restore-users ID"
 
 SPEC=$REPO/examples/inventory run_shown fleets#from-a-spreadsheet 0 "quorate validate"
 SPEC=$REPO/examples/inventory run_shown fleets#from-a-spreadsheet 0 "quorate output -raw orders"

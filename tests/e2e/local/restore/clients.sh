@@ -92,6 +92,21 @@ restore "$version"
 assert_output "$locks" "the lock" held_on m2 "$(head -n 1 "$WORK/late")"
 run_expect 0 ctl endpoint hashkv --rev "$(revision)" -w json
 assert_eq "$(json "$WORK/OUT" '[.[].HashKV.hash] | unique | length')" 1 "the number of different hashes"
+
+log "also once the members have started. Starting over backs up what the interrupted restore has replaced"
+kill_at outcome start-together restore "$BACKUP"
+restore "$version"
+assert_output "$locks" "the lock" held_on m3 "$(head -n 1 "$WORK/late")"
+(for ((count = 1; ; count++)); do ctl put /count "$count" &>/dev/null && echo "$count" >>"$WORK/acknowledged"; done) &
+writer=$!
+on_exit stop_child "$writer"
+kill_at outcome replace-data restore "$BACKUP"
+stop_child "$writer"
+
+restore "$version" -from-scratch
+restore_of_original=$(grep -A 2 'before the interrupted restore' <<<"$RESTORED" | grep -o -m 1 '2[0-9A-Za-z-]*-final' | head -n 1)
+BACKUP=$restore_of_original restore "$version"
+assert_at_most "$(tail -n 1 "$WORK/acknowledged")" "$(value_of /count)" "the last write before the interrupted restore"
 kill "$late" 2>/dev/null || true
 
 log "-restore-leases brings back the backup's"
