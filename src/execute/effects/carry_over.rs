@@ -68,9 +68,12 @@ fn undo_hint(performer: &Performer<'_>, order: &FinalBackup, backup: &WholeBacku
     };
     // A destroyed cluster has no later users, which a restore could not know.
     let is_destroyed = matches!(order.of, LeftData::InPlace { .. });
-    let options = [(is_destroyed, "-restore-users"), (*lacks_signature, "-allow-unsigned")];
-    let options = options.into_iter().filter(|(is_needed, _)| *is_needed).map(|(_, option)| option.to_owned());
-    let command = quorate!("restore").with_args(options.chain([id.clone()]));
+    let command = match (is_destroyed, lacks_signature) {
+        (false, false) => quorate!("restore", id),
+        (false, true) => quorate!("restore", "-allow-unsigned", id),
+        (true, false) => quorate!("restore", "-restore-users", id),
+        (true, true) => quorate!("restore", "-restore-users", "-allow-unsigned", id),
+    };
     let version = &order.version;
     Problem::observed(observed).fix(match version.minor() > performer.plan.summary.to.minor() {
         true => fix!("To bring it back, declare version = \"{version}\" and run ", command),

@@ -53,7 +53,6 @@ remove_stale_copies() {
     set -f
 }
 
-
 # The point also has the other files of the data directory as they were, perhaps with a CA that has been retired since. A member
 # that has lost its whole directory keeps those, because it could not start otherwise.
 with_todays_files() { # COPY
@@ -81,7 +80,6 @@ stage() { # FROM [FUNCTION that completes the copy]
     need=$(du -sk -- "$1" | awk '{ print $1 + 0; exit }')
     size=$((size + need))
     [ ! -d "$target" ] || return 0
-    
     remove_tree "$part"
     free=$(df -Pk -- "${unit%/*}/" | awk 'NR == 2 { print $4 + 0 }')
     copier=copy_entries

@@ -12,7 +12,6 @@ main() {
     locate_data "$data" "$wal" ".quorate-in-$id"
     [ ! -e "$member_dir/quorate-draft" ] || refuse not-prepared "the staged data lacks today's leases and users, so plan again"
     replaced=no
-
     # Replace the WAL first. Until it is in place, the data directory is not either, so the member cannot start.
     locate_wal "$wal"
     [ -z "$unit" ] || check_staged

@@ -205,7 +205,7 @@ async fn the_contents_of_a_mount_point_are_replaced() {
     assert_eq!(member.db(""), "old");
     assert_eq!(read(&format!("{}/member.quorate-replaced-01J-run_2/snap/db", member.data)), "new");
     assert!(!member.replace().await.unwrap().replaced);
-    assert!(!member.stage().await.unwrap().copied);
+    assert!(member.stage().await.unwrap().copied);
     unmark_replacement(&member.fixture.host, member.to()).await.unwrap();
 }
 
