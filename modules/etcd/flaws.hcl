@@ -12,6 +12,15 @@ security_advisory "CVE-2018-16886" {
   sources = ["doc cve.org/CVERecord?id=CVE-2018-16886"]
 }
 
+security_advisory "gateway-acts-as-server" {
+  since   = "3.2"
+  fixed   = ["3.5.38", "3.6.19", "3.7.6"]
+  when    = "auth"
+  what    = "With client-cert-auth, a client of the JSON gateway that leaves out a header still acts as the user that the server's certificate names."
+  fix     = "Have no user with the common name of a member's certificate."
+  sources = ["issue #23150", "issue #23151", "issue #23152"]
+}
+
 security_advisory "CVE-2021-28235" {
   since   = "3.4"
   fixed   = ["3.4.25", "3.5.8"]
@@ -99,6 +108,14 @@ data_loss "snapshot-not-synced" {
   when    = "always"
   what    = "A snapshot from the leader may vanish in a power cut, and the member then cannot start."
   sources = ["code v3.7.2:server/etcdserver/api/snap/db.go", "code v3.4.45:etcdserver/api/snap/db.go"]
+}
+
+security_advisory "empty-range-end-permissions" {
+  since   = "3.4"
+  fixed   = ["3.5.37", "3.6.18", "3.7.5"]
+  when    = "auth"
+  what    = "A request with an empty range_end reaches keys that its user has no permission for."
+  sources = ["changelog 3.5", "changelog 3.6", "changelog 3.7"]
 }
 
 data_loss "empty-range-end" {

@@ -63,6 +63,8 @@ pub enum Flaw {
     WrongIdentity,
     #[error("it is not signed by a key in signed_by")]
     Unsigned,
+    #[error("it was not written by a recorder that the state knows")]
+    UnknownRecorder,
     #[error("its revisions exceed the size limit")]
     TooLarge,
 }
@@ -70,7 +72,7 @@ pub enum Flaw {
 impl Flaw {
     /// The others are about the reader's keys.
     pub(in crate::backup) fn is_damage(self) -> bool {
-        !matches!(self, Self::NoIdentity | Self::WrongIdentity | Self::Unsigned)
+        !matches!(self, Self::NoIdentity | Self::WrongIdentity | Self::Unsigned | Self::UnknownRecorder)
     }
 }
 
@@ -118,6 +120,10 @@ impl Hinted for LogError {
             Self::NoTimes { revision, .. } => fix!(
                 "use -to-revision={revision} for the start of that period, or find a later revision with ",
                 quorate!("backup", "log")
+            ),
+            Self::Segment { flaw: Flaw::UnknownRecorder, after, .. } => fix!(
+                "use -to-revision={after}, which is the last revision before it. If your recorder has another state, and you \
+                 trust all who can write to the store, add -allow-unsigned"
             ),
             Self::Segment { flaw: Flaw::Unsigned, after, .. } => fix!(
                 "use -to-revision={after}, which is the last revision before it. If it is older than signed_by and you \

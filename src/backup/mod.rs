@@ -35,6 +35,7 @@ pub use error::BackupError;
 pub(crate) use formats::directory::PartDir;
 pub use formats::directory::remove_orphan;
 pub(crate) use formats::identities::Identities;
+pub(crate) use formats::kept_file::KeptFile;
 pub use formats::listing::find;
 #[cfg(test)]
 pub use formats::listing::list;
@@ -48,6 +49,7 @@ pub use formats::removed::removed_members;
 pub(crate) use formats::scope::{BackupScope, Owner};
 pub(crate) use formats::signing::load_signing_key;
 pub use formats::surplus::Pruning;
+pub(crate) use formats::trust::RecorderKeys;
 pub(crate) use formats::trust::Trust;
 pub(crate) use formats::{retention, saved_keys, undo_points};
 pub(crate) use origin::Sifted;

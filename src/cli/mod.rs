@@ -57,7 +57,12 @@ pub fn main() -> ExitCode {
     if let Some(code) = crate::sandbox::confine_if_asked().or_else(crate::session::rehearse::work_if_asked) {
         return code;
     }
-    guard::protect(|| run(std::env::args_os().collect())).into()
+    // A core dump would have the keys and the data that are in memory.
+    #[cfg(target_os = "linux")]
+    let _ = rustix::process::set_dumpable_behavior(rustix::process::DumpableBehavior::NotDumpable);
+    let exit = guard::protect(|| run(std::env::args_os().collect()));
+    crate::state::remove_scratch();
+    exit.into()
 }
 
 /// Runs one command line. `argv` starts with the program name.

@@ -32,6 +32,21 @@ impl SigningKey {
         Ok(Self(Arc::new(key)))
     }
 
+    pub fn generate() -> io::Result<Self> {
+        let mut seed = [0; 32];
+        getrandom::fill(&mut seed).map_err(io::Error::other)?;
+        Ok(Self(Arc::new(PrivateKey::from(ssh_key::private::Ed25519Keypair::from_seed(&seed)))))
+    }
+
+    /// Returns the text that [`Self::parse`] reads.
+    pub fn to_text(&self) -> io::Result<String> {
+        Ok(self.0.to_openssh(LineEnding::LF).map_err(io::Error::other)?.to_string())
+    }
+
+    pub fn public_key(&self) -> io::Result<String> {
+        self.0.public_key().to_openssh().map_err(io::Error::other)
+    }
+
     pub fn belongs_to(&self, public_key: &str) -> bool {
         parse_public_key(public_key).is_some_and(|key| key.key_data() == self.0.public_key().key_data())
     }

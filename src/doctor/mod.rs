@@ -109,6 +109,7 @@ pub(crate) fn examine(input: &DoctorInput<'_>, status: Status, keys: Result<Keys
         unchecked.push("security advisories: no member runs a release that quorate knows".to_owned());
     }
     findings.extend(upkeep::findings(input, &survey, usage));
+    findings.extend(upkeep::gateway_users(input, &survey));
     findings.extend(exposure.as_ref().and_then(|exposure| upkeep::exposure(input, exposure)));
     if input.cluster.runtime.best_access() == MemberAccess::Host {
         let is_about_disk =

@@ -168,3 +168,22 @@ fn upkeep_is_advice_unless_the_release_is_known_to_be_bad() {
     let first = case(|_| quiet("3.5.1")).report().findings.remove(0);
     assert_eq!((first.check, first.severity), (DoctorCheck::KnownDefect, DoctorSeverity::Warning));
 }
+
+#[test]
+fn a_user_with_the_name_of_a_members_certificate_is_reported() {
+    let with_user = |user: &str| {
+        case(|situation| {
+            let mut situation = situation.option("m2", "client-cert-auth", "true").facts("m2", |facts| {
+                let mut certificate = crate::plan::tests::builders::certificate("cert-file", &[]);
+                "CN=admin, O=ops".clone_into(&mut certificate.subject);
+                facts.certificates.push(certificate);
+            });
+            let mut auth = crate::facts::auth::AuthFacts::default();
+            auth.accounts.users.insert(user.to_owned(), Default::default());
+            situation.inventory.auth = Some(crate::facts::inventory::Observed::Known(auth));
+            situation
+        })
+    };
+    with_user("admin").finds(&[(DoctorCheck::GatewayUser, DoctorSeverity::Warning, "m2")]);
+    with_user("app").finds(&[]);
+}

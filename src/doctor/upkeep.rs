@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{DoctorFinding, DoctorInput};
+use crate::diff::tls;
 use crate::drift::memory::format_duration;
 use crate::facts::inventory::KeyUsage;
 use crate::facts::survey::{Survey, SurveyedMember};
@@ -36,6 +37,31 @@ pub(super) fn findings(input: &DoctorInput<'_>, survey: &Survey<'_>, keys: Optio
         )
     });
     defects.chain(compaction).chain(backup(input)).chain(placement(survey)).collect()
+}
+
+/// Finds the members whose own certificate names a user.
+pub(super) fn gateway_users(input: &DoctorInput<'_>, survey: &Survey<'_>) -> Option<DoctorFinding> {
+    let users = &input.after.auth.as_ref()?.known()?.accounts.users;
+    let user_of = |member: &SurveyedMember<'_>| {
+        let (facts, etcd) = member.facts().zip(member.etcd())?;
+        let is_exposed =
+            tls::is_on(facts, "client-cert-auth") && input.knowledge.lends_certificate_to_gateway(&etcd.server_version);
+        let certificate =
+            facts.certificates.iter().find(|certificate| is_exposed && certificate.option == "cert-file")?;
+        let name = certificate.subject.split(", ").find_map(|part| part.strip_prefix("CN="))?;
+        users.contains_key(name).then(|| name.to_owned())
+    };
+    let names: BTreeSet<String> = survey.members.iter().filter_map(user_of).collect();
+    let members = survey.names_where(|member| user_of(member).is_some());
+    let text = "give the member a certificate with another common name, or delete that user";
+    let finding = DoctorFinding::new(
+        DoctorCheck::GatewayUser,
+        "any client of the JSON gateway can act as the user that a member's certificate names",
+        format!("there is a user {}", crate::units::listed(&names)),
+        "no user has the common name of a member's certificate",
+        vec![Cure::of([CureStep::on_hosts(HostAction::UseOwnTool, &members, text)])],
+    );
+    (!members.is_empty()).then_some(DoctorFinding { members, ..finding })
 }
 
 fn placement(survey: &Survey<'_>) -> Option<DoctorFinding> {

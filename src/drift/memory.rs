@@ -29,6 +29,9 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
         && let Some(interval) = newest.interval
     {
         judge.record(Check::BackupRecent, None, schedule_kept(input, newest, interval));
+    } else if input.policy.expects_backups && matches!(input.memory.newest_backup, Ok(None)) {
+        let problem = Problem::new("a backup, because the spec has a `backup` block", "no backup of this cluster");
+        judge.record(Check::BackupRecent, None, one(Some(problem)));
     }
     if let Some(until) = &input.memory.log_until {
         judge.record(Check::LogCurrent, None, log_current(input, until));

@@ -6,11 +6,10 @@ use crate::facts::survey::Survey;
 use crate::health::{Judged, NotMade};
 use crate::plan::commands::rebuild::outlook::RestoreOutlook;
 use crate::plan::rules::PlanRule;
-use crate::spec::model::BackupPolicy;
 use crate::units::{Problem, fix, quorate};
 
-/// The subjects of the problems about the keys of Kubernetes, and the token of k3s or RKE2.
-const KEYS_OF_CLIENTS: [&str; 2] = ["kubernetes", "token"];
+/// The subjects of the problems about the members' keys and files, the keys of Kubernetes, and the token of k3s or RKE2.
+const NEEDED_SECRETS: [&str; 3] = ["files", "kubernetes", "token"];
 
 /// Records the check, and returns the problems that are only advice.
 pub(super) fn check(
@@ -24,7 +23,7 @@ pub(super) fn check(
         _ if judge.has_critical_finding() => Err(NotMade::not_applicable("the cluster has to be repaired first")),
         Err(why) => Err(why.clone()),
         Ok(outlook) => {
-            let (findings, others) = split_gaps(&input.cluster.backup, &outlook.on_empty_hosts);
+            let (findings, others) = split_gaps(input, &outlook.on_empty_hosts);
             let (uncertain, obstacles): (Vec<_>, Vec<_>) =
                 outlook.in_place.iter().cloned().partition(|obstacle| may_go_away(input, obstacle));
             advice = [uncertain, others].concat();
@@ -57,14 +56,15 @@ fn obstacles_in_place(input: &Input<'_>, obstacles: &[Problem]) -> Judged {
 }
 
 /// Divides what only empty hosts need into findings and advice.
-fn split_gaps(policy: &BackupPolicy, gaps: &[Problem]) -> (Vec<Problem>, Vec<Problem>) {
+fn split_gaps(input: &Input<'_>, gaps: &[Problem]) -> (Vec<Problem>, Vec<Problem>) {
+    let policy = &input.cluster.backup;
     if policy.include_keys {
         return (gaps.to_vec(), Vec::new());
     }
     // Keys are never included unasked, because that widens what the age key unlocks.
-    let must_choose = !policy.encrypt_to.is_empty() && !policy.declines_keys;
+    let must_choose = (input.policy.expects_backups || !policy.encrypt_to.is_empty()) && !policy.declines_keys;
     let (mut findings, advice): (Vec<_>, Vec<_>) =
-        gaps.iter().cloned().partition(|gap| must_choose && KEYS_OF_CLIENTS.contains(&gap.subject.as_str()));
+        gaps.iter().cloned().partition(|gap| must_choose && NEEDED_SECRETS.contains(&gap.subject.as_str()));
     for finding in &mut findings {
         finding.extend_fix(". If you keep them in another way, set include_keys = false");
     }

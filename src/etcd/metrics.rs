@@ -47,7 +47,8 @@ impl Metrics {
         metrics
     }
 
-    /// Authentication cannot be enabled without the user root, and adding a user raises the revision above 1.
+    /// Authentication cannot be enabled without the user root, and adding a user raises the revision above 1. But etcd 3.0 had no
+    /// such revision, so users from then do not show.
     pub(crate) fn shows_no_users(&self) -> bool {
         self.auth_revision.is_some_and(|revision| revision <= 1)
     }

@@ -201,13 +201,13 @@ impl Client {
     }
 
     /// Begins a snapshot, and returns the rest of it, at least `length` bytes of its start if it has them, and its size.
-    pub(super) async fn snapshot_head(&self, length: usize) -> Result<(Chunks, Vec<u8>, u64), EtcdError> {
+    pub(super) async fn snapshot_head(&self, length: impl Fn(u64) -> u64) -> Result<(Chunks, Vec<u8>, u64), EtcdError> {
         let endpoint = &self.inner.endpoint;
         let (mut stream, fault) = self.begin_snapshot().await?;
         let pace = StallDetector::new(endpoint.deadline);
         let mut head = Vec::new();
         let mut remaining = u64::MAX;
-        while head.len() < length && remaining > 0 {
+        while remaining > 0 && (head.len() as u64) < length(remaining.saturating_add(head.len() as u64)) {
             let chunk = pace.wait_for(&endpoint.label, CALL, stream.next_chunk()).await?;
             let chunk = chunk.map_err(|status| grpc::explain(endpoint, &fault, CALL, &status))?;
             let Some(chunk) = chunk.filter(|chunk| !chunk.blob.is_empty()) else {

@@ -2,6 +2,7 @@
 //!
 //! bbolt never overwrites a page that an open transaction can reach. A snapshot that has begun is such a transaction, and its
 //! first pages name its root. So while its stream stays open, the other pages can be read from the member's file in any order.
+//! etcd ends the transaction once it has handed over the last byte, so a database that may fit the buffers is read whole.
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -10,7 +11,10 @@ use super::bolt::{PAGE_HEADER, field};
 use super::{BoltError, Client, EtcdError, SnapshotDb};
 
 /// This much of a snapshot has its two meta pages, whatever their size.
-const HEAD_SIZE: usize = 128 * 1024;
+const HEAD_SIZE: u64 = 128 * 1024;
+
+/// The stream's window and the buffers of gRPC and the sockets hold less than this.
+const MAX_BUFFERED: u64 = 8 * 1024 * 1024;
 
 /// The number of pages that are read at once. They include the overflow pages of the first.
 const PAGES_PER_READ: u64 = 16;
@@ -33,10 +37,20 @@ impl Client {
         fetch: impl AsyncFn(PageRange) -> Option<Vec<u8>>,
         read: impl Fn(&SnapshotDb) -> Result<T, BoltError>,
     ) -> Result<T, EtcdError> {
-        let (_open_transaction, head, size) = self.snapshot_head(HEAD_SIZE).await?;
-        let found = read_on_demand(&head, size, fetch, read).await;
+        let length = |size| if size <= MAX_BUFFERED { size } else { HEAD_SIZE };
+        let (_open_transaction, head, size) = self.snapshot_head(length).await?;
+        let found = match head.len() as u64 == size {
+            true => read_whole(&head, read),
+            false => read_on_demand(&head, size, fetch, read).await,
+        };
         found.map_err(|error| self.snapshot_error(format!("its database file cannot be read: {error}")))
     }
+}
+
+fn read_whole<T>(database: &[u8], read: impl Fn(&SnapshotDb) -> Result<T, BoltError>) -> Result<T, BoltError> {
+    let file = tempfile::tempfile()?;
+    file.write_all_at(database, 0)?;
+    read(&SnapshotDb::open(file)?)
 }
 
 async fn read_on_demand<T>(

@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::inventory::{HostFacts, Inventory};
+use super::survey::{Survey, SurveyedMember};
 use crate::units::{MemberName, Timestamp};
 
 /// A file that pauses unattended work on its host. `probe/main.sh` reads it.
@@ -23,13 +24,48 @@ pub(crate) struct Pause {
     pub until: Option<Timestamp>,
 }
 
-/// What `prepare-stop -reserve` stores: no other member may stop until then.
+/// What `prepare-stop` stores: no other member may stop until then.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Reservation {
     pub member: MemberName,
     pub who: String,
     pub until: Timestamp,
+    /// The process that may be stopped. The reservation ends early once another serves in its place. It is missing with `-reserve`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub process: Option<ReservedProcess>,
+}
+
+/// A member that did not run has neither value.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct ReservedProcess {
+    pub pid: Option<u32>,
+    /// In seconds since the Unix epoch, by its host's clock.
+    pub started_at: Option<u64>,
+}
+
+impl ReservedProcess {
+    pub fn of(member: &SurveyedMember<'_>) -> Self {
+        let started_at = member.etcd().and_then(|etcd| etcd.metrics.as_ref()?.started_at);
+        Self { pid: member.own_process().map(|process| process.pid), started_at }
+    }
+
+    fn is_replaced_by(self, now: Self) -> bool {
+        let has_other_pid = self.pid.zip(now.pid).is_some_and(|(then, now)| then != now);
+        // etcd derives the time from that of the boot, which moves a little when the clock is adjusted.
+        let has_other_start = self.started_at.zip(now.started_at).is_some_and(|(then, now)| then.abs_diff(now) > 1);
+        has_other_pid || has_other_start || (self == Self::default() && now != self)
+    }
+}
+
+impl Reservation {
+    /// Whether the reserved stop has happened, and the member is healthy again.
+    pub fn is_fulfilled(&self, survey: &Survey<'_>) -> bool {
+        let (Some(process), Some(member)) = (self.process, survey.member(&self.member)) else { return false };
+        member.etcd().is_some_and(|etcd| etcd.unhealthy.is_none())
+            && process.is_replaced_by(ReservedProcess::of(member))
+    }
 }
 
 /// What keeps unattended work away from a member, or from all.

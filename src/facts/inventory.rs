@@ -89,6 +89,16 @@ pub(crate) struct Addresses {
     pub own: std::collections::BTreeSet<String>,
     /// Only looked up if the member's peer URL has another address than the spec.
     pub on_host: HostAddresses,
+    /// Only looked up if the member is to move, and does not serve at the declared address.
+    pub moved_data: Option<MovedData>,
+}
+
+/// How the data on the declared host compares with what the member has acknowledged to the leader.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum MovedData {
+    Current,
+    LacksEntries(u64),
+    Unreadable,
 }
 
 /// Which the host has: the declared address, and the one in the member's peer URL.

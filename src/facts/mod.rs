@@ -19,6 +19,7 @@ pub(crate) mod peer_identity;
 pub(crate) mod pod;
 pub(crate) mod profile;
 pub(crate) mod raft;
+pub(crate) mod redaction;
 pub(crate) mod reverts;
 pub(crate) mod service;
 pub mod settings;

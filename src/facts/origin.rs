@@ -18,6 +18,8 @@ pub(crate) enum DoubtReason {
     Differs,
     /// The spec names public keys, and none of them has signed it.
     Unsigned,
+    /// A block of the change log is not signed by a recorder that the state knows.
+    UnknownRecorder,
     DatedInFuture,
     /// The spec names no public key, and the state has no record of it.
     Unproved,

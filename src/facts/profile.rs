@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::redaction::redact_option;
 use serde::{Deserialize, Serialize};
 
 /// In the order in which differences are shown.
@@ -37,6 +38,12 @@ impl Profile {
 
     pub fn set(&mut self, facet: Facet, name: &str, value: impl ToString) {
         self.0.entry(facet).or_default().insert(name.to_owned(), value.to_string());
+    }
+
+    pub fn redact_options(&mut self) {
+        for (name, value) in self.0.get_mut(&Facet::Option).into_iter().flatten() {
+            *value = redact_option(name, value);
+        }
     }
 
     pub fn forget(&mut self, facets: &[Facet]) {

@@ -1,6 +1,6 @@
 //! What `apply` takes back on a member, because it was changed by hand or the spec has dropped it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -20,6 +20,8 @@ pub(crate) struct Reverts {
     pub modes: Vec<ModeChange>,
     /// The member has manual changes besides these, which no person has accepted.
     pub leaves_changes: bool,
+    /// The options that a person has changed, and that `apply` changes back, whether or not the spec declares them.
+    pub manual_options: BTreeSet<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

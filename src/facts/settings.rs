@@ -3,6 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::redaction::{RedactedValues, is_redacted, redact_only, unknown_values};
 use crate::units::{MemberName, Sha256, Version, is_secret, without_secrets};
 
 /// The format version of the marker file next to a saved settings file. Markers with another version are ignored.
@@ -143,8 +144,38 @@ pub(crate) fn top_level_key(line: &str) -> Option<&str> {
 }
 
 impl FileEdit {
-    /// Computes the edit that turns the file into `text`. The error explains why the edit is not allowed.
+    /// Computes the edit that turns the file into `text`, to be stored and shown: the host's values that are not known to be
+    /// harmless are digests. The error explains why the edit is not allowed.
     pub fn between(file: &SettingsFile, text: &str) -> Result<Self, String> {
+        let mut edit = Self::unredacted(file, text)?;
+        // A rollback takes the values from the edited file.
+        let remaining = RedactedValues::of(text);
+        if !unknown_values(&file.text).all(|value| remaining.contains(value)) {
+            return Err(format!(
+                "{} would lose a value that may be a secret, which cannot be stored in a plan",
+                file.path
+            ));
+        }
+        let of_host = RedactedValues::of(&file.text);
+        let redacted_lines = |text: &str| -> Vec<String> {
+            redact_only(text, |value| of_host.contains(value)).split('\n').map(str::to_owned).collect()
+        };
+        let old = redacted_lines(&file.text);
+        let new = redacted_lines(text);
+        let (mut removed, mut added) = (0, 0);
+        for hunk in &mut edit.hunks {
+            let in_old = hunk.line as usize - 1;
+            let in_new = in_old + added - removed;
+            hunk.old = old[in_old..][..hunk.old.len()].to_vec();
+            hunk.new = new[in_new..][..hunk.new.len()].to_vec();
+            removed += hunk.old.len();
+            added += hunk.new.len();
+        }
+        Ok(edit)
+    }
+
+    /// Like [`Self::between`], for an edit that goes straight to the host.
+    pub(crate) fn unredacted(file: &SettingsFile, text: &str) -> Result<Self, String> {
         let mut hunks = hunks(&file.text, text);
         if file.kind == SettingsKind::ConfigFile {
             for hunk in hunks.iter_mut().filter(|hunk| hunk.starts_indented()) {
@@ -174,10 +205,22 @@ impl FileEdit {
         })
     }
 
+    pub(crate) fn has_redacted_values(&self) -> bool {
+        self.hunks.iter().flat_map(|hunk| &hunk.new).any(|line| is_redacted(line))
+    }
+
+    /// Returns the hunks with the values that `text`, the file, has in the place of their digests.
+    pub(crate) fn revealed_hunks(&self, text: &str) -> Vec<Hunk> {
+        let values = RedactedValues::of(text);
+        let reveal = |lines: &[String]| lines.iter().map(|line| values.reveal(line)).collect();
+        self.hunks.iter().map(|hunk| Hunk { old: reveal(&hunk.old), new: reveal(&hunk.new), ..hunk.clone() }).collect()
+    }
+
     /// Returns the edited text, or `None` if `text` is not the file that the edit was made for.
     pub fn apply(&self, text: &str) -> Option<String> {
+        let hunks = self.revealed_hunks(text);
         let mut rest: Vec<&str> = text.split('\n').collect();
-        for hunk in self.hunks.iter().rev() {
+        for hunk in hunks.iter().rev() {
             let first = (hunk.line as usize).checked_sub(1)?;
             let end = first.checked_add(hunk.old.len()).filter(|&end| end <= rest.len())?;
             (rest[first..end] == hunk.old[..]).then_some(())?;
@@ -274,6 +317,17 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
+
+    #[test]
+    fn an_unknown_value_on_a_changed_line_stays_on_the_host() {
+        let old = "[Service]\nEnvironment=ETCD_DEBUG=true LOGIN=root:hunter2\n";
+        let new = "[Service]\nNice=0\nEnvironment=ETCD_LOG_LEVEL=debug LOGIN=root:hunter2\n";
+        let edit = FileEdit::between(&file(old), new).unwrap();
+        assert!(!format!("{edit:?}").contains("hunter2"), "{edit:?}");
+        assert_eq!(edit.apply(old).as_deref(), Some(new));
+        assert_eq!(edit.reversed().apply(new).as_deref(), Some(old));
+        assert!(FileEdit::between(&file(old), "[Service]\n").is_err());
+    }
 
     fn file(text: &str) -> SettingsFile {
         SettingsFile { path: "/etc/etcd.yml".to_owned(), kind: SettingsKind::ConfigFile, text: text.to_owned() }

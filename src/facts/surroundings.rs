@@ -12,6 +12,10 @@ pub(crate) struct Surroundings {
     pub inherited: Vec<String>,
     pub proxies: Proxies,
     pub next_proxies: Proxies,
+    /// The file system of /run/quorate, where the lock and the restart timer are kept, is full or read-only.
+    pub is_run_unwritable: bool,
+    /// The host lacks `ss`, or its kernel is not known to destroy sockets.
+    pub may_lack_socket_reset: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

@@ -138,6 +138,11 @@ impl<'a> Survey<'a> {
         self.serving().any(|(_, etcd)| etcd.auth_enabled == Some(true))
     }
 
+    /// Returns the number of open watch streams, which is all that etcd reports about the clients that are connected.
+    pub(crate) fn watch_streams(&self) -> u64 {
+        self.serving().filter_map(|(_, etcd)| etcd.watch_streams).fold(0, u64::saturating_add)
+    }
+
     pub fn any_serving(&self) -> bool {
         self.serving().next().is_some()
     }

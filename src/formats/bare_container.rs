@@ -107,6 +107,27 @@ impl Inspection {
         self.container.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
     }
 
+    /// Returns the free text that the user has given the container, as the lines of a command. Its image's own is left out.
+    pub fn given_values(&self) -> String {
+        let mut lines = Vec::new();
+        for pointer in ["/Config/Env", "/Config/Entrypoint", "/Config/Cmd", "/Config/Healthcheck/Test"] {
+            let of_image = self.image.pointer(pointer).map(words).unwrap_or_default();
+            let own = self.container.pointer(pointer).map(words).unwrap_or_default();
+            // The engine itself sets these.
+            let is_given = |word: &String| {
+                !of_image.contains(word) && !["HOSTNAME=", "TERM=", "container="].iter().any(|it| word.starts_with(it))
+            };
+            lines.push(own.into_iter().filter(is_given).collect::<Vec<_>>().join(" "));
+        }
+        for pointer in ["/Config/Labels", "/HostConfig/LogConfig/Config"] {
+            let of_image = self.image.pointer(pointer);
+            let own = self.container.pointer(pointer).and_then(Value::as_object).into_iter().flatten();
+            let given = own.filter(|(key, value)| of_image.and_then(|all| all.get(key)) != Some(value));
+            lines.extend(given.map(|(key, value)| format!("{key}={value}")));
+        }
+        lines.join("\n")
+    }
+
     pub fn id(&self) -> &str {
         self.text("/Id")
     }

@@ -62,10 +62,12 @@ pub(crate) fn section(text: &str, service: &str) -> Option<String> {
 
 /// Makes an edit of the service's [`section`] in the whole file.
 pub(super) fn edit_section(text: &str, service: &str, edit: &FileEdit) -> Option<String> {
-    let after = edit.apply(&section(text, service)?)?;
+    let before = section(text, service)?;
+    let after = edit.apply(&before)?;
+    let hunks = edit.revealed_hunks(&before);
     let own = Block::find(text, service)?.own_lines(text);
     let mut lines: Vec<Vec<&str>> = text.split('\n').map(|line| vec![line]).collect();
-    for hunk in &edit.hunks {
+    for hunk in &hunks {
         // Lines count from 1, and the first is `services:`.
         let first = (hunk.line as usize).checked_sub(2)?;
         for (at, _) in own.get(first..first + hunk.old.len())? {

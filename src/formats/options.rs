@@ -3,8 +3,9 @@
 
 use crate::erased::Order as _;
 use crate::facts::inventory::{OptionFact, OptionSource};
+use crate::facts::redaction::{redact, redact_option};
 use crate::knowledge::{Feature, FlagKind, Knowledge};
-use crate::units::{HIDDEN, Hasher, Sha256, Version, is_secret, without_secrets};
+use crate::units::{Hasher, Sha256, Version, is_secret, without_secrets};
 
 /// The arguments and environment that a member is started with.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -88,6 +89,10 @@ impl Sources {
     /// Returns all options with their sources. Within a source the last value wins. A config file overrides everything
     /// else, and an argument overrides a variable.
     pub fn options(&self, config: Option<Vec<OptionFact>>, knowledge: &Knowledge) -> Vec<OptionFact> {
+        let fact = |name: String, value: &str, source, effective| {
+            let value = storable_value(&name, value, knowledge);
+            OptionFact { name, value, source, effective }
+        };
         let mut facts = Vec::new();
         let flags = flags(&self.args, knowledge);
         for (index, flag) in flags.iter().enumerate() {
@@ -110,27 +115,21 @@ impl Sources {
         self.digest(None) == other.digest(None)
     }
 
-    /// Returns the arguments with secrets redacted, so that they can be stored.
-    pub fn redacted_args(&self) -> Vec<String> {
+    /// Returns the arguments as they may be stored: only etcd's own options keep any value, apart from the secret ones.
+    pub fn redacted_args(&self, knowledge: &Knowledge) -> Vec<String> {
         let mut shown = Vec::with_capacity(self.args.len());
-        let mut hide_next = false;
-        for arg in &self.args {
-            let name = arg.trim_start_matches('-').split('=').next().unwrap_or_default();
-            if hide_next {
-                shown.push(HIDDEN.to_owned());
-                hide_next = false;
-            } else if arg.starts_with('-') && is_secret(name) {
-                match arg.split_once('=') {
-                    Some((option, _)) => shown.push(format!("{option}={HIDDEN}")),
-                    None => {
-                        shown.push(arg.clone());
-                        hide_next = true;
-                    }
-                }
-            } else {
-                shown.push(without_secrets(arg).into_owned());
+        for flag in flags(&self.args, knowledge) {
+            let value = storable_value(&flag.name, &flag.value, knowledge);
+            let first = &self.args[flag.at];
+            match (flag.words, first.split_once('=')) {
+                (1, Some((option, _))) => shown.push(format!("{option}={value}")),
+                (1, None) => shown.push(first.clone()),
+                _ => shown.extend([first.clone(), value]),
             }
         }
+        // etcd reads no option after a word that is none, but a wrapper may.
+        let rest = &self.args[shown.len()..];
+        shown.extend(rest.iter().map(|word| redact(&without_secrets(word))));
         shown
     }
 
@@ -158,9 +157,12 @@ impl Sources {
     }
 }
 
-fn fact(name: String, value: &str, source: OptionSource, effective: bool) -> OptionFact {
-    let value = if is_secret(&name) { HIDDEN.to_owned() } else { without_secrets(value).into_owned() };
-    OptionFact { name, value, source, effective }
+fn storable_value(name: &str, value: &str, knowledge: &Knowledge) -> String {
+    // The user's `modules_dir` may add options.
+    if knowledge.flag(name).is_some() && !is_secret(name) {
+        return without_secrets(value).into_owned();
+    }
+    redact_option(name, value)
 }
 
 #[cfg(test)]
@@ -234,7 +236,8 @@ mod tests {
             sources(&["--discovery-password=p1", "--discovery-password", "p2"], &[("ETCD_DISCOVERY_PASSWORD", "p3")]);
         let other =
             sources(&["--discovery-password=p1", "--discovery-password", "p9"], &[("ETCD_DISCOVERY_PASSWORD", "p3")]);
-        let shown = format!("{:?}{:?}", one.options(None, &embedded_knowledge()), one.redacted_args());
+        let shown =
+            format!("{:?}{:?}", one.options(None, &embedded_knowledge()), one.redacted_args(&embedded_knowledge()));
         assert!(!shown.contains("p1") && !shown.contains("p2") && !shown.contains("p3"), "{shown}");
         assert_ne!(one.digest(None), other.digest(None));
     }
@@ -256,7 +259,7 @@ mod tests {
             let knowledge = KNOWLEDGE.get_or_init(embedded_knowledge);
             let facts = sources.options(None, knowledge);
             prop_assert!(facts.len() <= sources.args.len());
-            let _ = sources.redacted_args();
+            let _ = sources.redacted_args(knowledge);
         }
     }
 }

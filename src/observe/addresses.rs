@@ -5,11 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::access::{self, Target};
+use super::wal;
 use crate::etcd::{Client, Dialer};
-use crate::facts::inventory::{HostAddresses, MemberFacts};
+use crate::facts::inventory::{HostAddresses, MemberFacts, MovedData};
 use crate::host::{Command, Host};
 use crate::knowledge::Knowledge;
 use crate::spec::model::{Cluster, Member};
+use crate::units::MemberId;
 
 const DEADLINE: Duration = Duration::from_secs(10);
 
@@ -30,6 +32,17 @@ for address in "$0" "$1"; do ip -o addr show to "$address" | { read -r _ name _;
         [_, _] => HostAddresses::OnSeparateInterfaces,
         _ => HostAddresses::Unknown,
     }
+}
+
+/// Compares the log on the host with the leader's record. Returns `None` if the leader has none.
+pub(crate) async fn moved_data(host: &Host, facts: &MemberFacts, id: MemberId, leader: &Client) -> Option<MovedData> {
+    // The leader is asked first, because the log of a member that runs can only grow.
+    let acknowledged = *leader.replicated_indexes().await.ok()?.get(&id)?;
+    Some(match wal::log_end(host, &facts.data_dir).await {
+        Some(end) if end.last >= acknowledged => MovedData::Current,
+        Some(end) => MovedData::LacksEntries(acknowledged.0 - end.last.0),
+        None => MovedData::Unreadable,
+    })
 }
 
 /// Returns the addresses from which the host connects to these others. etcd requires a peer's certificate to name the source of

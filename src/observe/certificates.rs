@@ -5,7 +5,7 @@ use x509_parser::prelude::{FromDer as _, X509Certificate};
 
 use crate::facts::inventory::{CertificateFacts, Validity};
 use crate::observe::probe_output::File;
-use crate::pki::PrivateKey;
+use crate::pki::KeyFacts;
 use crate::pki::ip_address;
 use crate::units::{Hasher, Sha256, Timestamp};
 
@@ -37,7 +37,7 @@ pub fn add_key_facts(facts: &mut CertificateFacts, path: &str, certificate: Opti
         Some(format!("its key {path} does not exist"))
     } else if key.denied.is_some() {
         Some(format!("its key {path}: {}", denied(key)))
-    } else if key.private_key.as_ref().is_some_and(PrivateKey::is_unusable) {
+    } else if key.private_key == Some(KeyFacts::Unusable) {
         Some(format!("its key {path} is encrypted, incomplete or not in PEM format"))
     } else if !certificate.is_none_or(is_match) {
         Some(format!("it does not match its key {path}: the key belongs to another certificate"))
@@ -157,7 +157,8 @@ mod tests {
         let [own, foreign] =
             ["own", "foreign"].map(|name| crate::pki::new_ca(name, Default::default(), Timestamp::EPOCH).unwrap());
         let certificate = File { content: own.certificate.into_bytes(), ..File::default() };
-        let key_file = |pem: &str| File { private_key: Some(PrivateKey::new(pem.as_bytes())), ..File::default() };
+        let key_file =
+            |pem: &str| File { private_key: Some(KeyFacts::of_private_key(pem.as_bytes())), ..File::default() };
         let check = |certificate: &File, key: &File| {
             let mut facts = facts_from(b"");
             facts.problem = None;

@@ -398,7 +398,7 @@ async fn key_count(client: &Client, metrics: Option<&Metrics>) -> Result<u64, Et
 }
 
 async fn auth_state(client: &Client, metrics: Option<&Metrics>, features: &Features) -> Result<AuthState, EtcdError> {
-    if metrics.is_some_and(Metrics::shows_no_users) {
+    if client.login().is_none() && metrics.is_some_and(Metrics::shows_no_users) {
         return Ok(AuthState::Off);
     }
     match client.auth_state().await {

@@ -276,10 +276,10 @@ fn member_facts(
         binary: binary_facts(output, path),
         container: setup.container.as_ref().map(|container| container.facts.clone()),
         options_sha256: sources.digest(resolved.config_text.as_deref()),
-        args: sources.redacted_args(),
+        args: sources.redacted_args(knowledge),
         certificates: certificates_of(output, setup, &resolved, now),
         next_start: next_start.map(|next| NextStart {
-            args: next.redacted_args(),
+            args: next.redacted_args(knowledge),
             options: resolve(output, setup, next, knowledge).map(|resolved| resolved.options).unwrap_or_default(),
         }),
         started_by_other: setup.started_by_wrapper,

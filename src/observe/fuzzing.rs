@@ -108,7 +108,7 @@ pub fn command_line(args: &[String], environment: &[(String, String)]) {
         let _ = sources.config_file(version, knowledge);
     }
     assert_secrets_hidden(&sources.options(None, knowledge));
-    assert_eq!(sources.redacted_args().len(), args.len());
+    assert_eq!(sources.redacted_args(knowledge).len(), args.len());
     assert!(sources.same_as(&sources));
 }
 

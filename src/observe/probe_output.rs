@@ -7,7 +7,7 @@ use crate::facts::data_move::{MOVE_RECORD_FORMAT, MoveRecord};
 use crate::facts::inventory::{Device, DialOutcome, Elsewhere, Limit};
 use crate::observe::records::Record;
 use crate::observe::runtimes::{LaunchRecords, Managed, PodRecords, Unit};
-use crate::pki::{Certificate, PrivateKey};
+use crate::pki::{Certificate, KeyFacts};
 use crate::units::Timestamp;
 use crate::units::{Bytes, Minor, Sha256};
 
@@ -240,7 +240,7 @@ pub struct File {
     /// The host has no program with which to act as the member's account.
     pub is_access_untried: bool,
     /// Set for a key file that could be read.
-    pub private_key: Option<PrivateKey>,
+    pub private_key: Option<KeyFacts>,
     pub content: Vec<u8>,
     /// The full text of an environment file, if it contains only etcd's variables.
     pub whole: Option<Vec<u8>>,
@@ -582,7 +582,8 @@ impl File {
             "denied" => self.denied = Some(record.text.clone()),
             "access-untried" => self.is_access_untried = true,
             "changed" => self.changed_at = record.words().filter_map(|seconds| seconds.parse().ok()).max(),
-            "private-key" => self.private_key = Some(PrivateKey::new(&record.blob)),
+            "private-key" => self.private_key = Some(KeyFacts::of_private_key(&record.blob)),
+            "public-key" => self.private_key = Some(KeyFacts::of_public_key(&record.blob)),
             "content" => self.content.clone_from(&record.blob),
             "whole" => self.whole = Some(record.blob.clone()),
             "file" => {

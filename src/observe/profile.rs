@@ -128,7 +128,12 @@ fn named_paths<'a>(setup: &Setup, facts: &'a MemberFacts) -> Vec<(&'a str, Strin
 
 /// Reads the records of `probe/runner.sh` and `probe/inherited.sh`.
 pub(super) fn surroundings(records: &[String], pid: Option<u32>) -> Surroundings {
-    let mut found = Surroundings::default();
+    let lacks = |what: &str| records.iter().any(|record| record.strip_prefix("lacks ") == Some(what));
+    let mut found = Surroundings {
+        is_run_unwritable: lacks("run-space"),
+        may_lack_socket_reset: lacks("socket-reset"),
+        ..Surroundings::default()
+    };
     let Some(pid) = pid else {
         found.runner_fault = records.iter().find_map(|record| runner_fault(record.strip_prefix("runner ")?));
         let nearby = records.iter().filter_map(|record| record.strip_prefix("data-nearby ")?.split_once('|'));

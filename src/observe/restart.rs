@@ -39,7 +39,7 @@ pub(super) fn peer_identity(output: &ProbeOutput, setup: &Setup, facts: &MemberF
     Some(PeerIdentity {
         certificate: certificate.path.clone(),
         chain: Certificate::all_in(&String::from_utf8_lossy(&output.file("cert", &certificate.path)?.content)),
-        key: output.file("key", &key).and_then(|file| file.private_key.clone()),
+        key,
     })
 }
 

@@ -10,6 +10,7 @@ use rustls_pki_types::PrivateKeyDer;
 use rustls_pki_types::pem::PemObject as _;
 use x509_parser::extensions::ParsedExtension;
 
+use super::KeyFacts;
 use super::certificate::pem_block;
 use super::request::{KeyType, SigningRequest, named, renewal_params};
 use super::{Certificate, PkiError, der, to_pem};
@@ -50,6 +51,8 @@ enum Signer {
     Command(Vec<String>),
     /// This machine does not have the key, so nothing can be signed.
     Absent(Absent),
+    /// The key is on a host, from which only a run that signs takes it.
+    OnHost,
 }
 
 /// The CAs of a cluster.
@@ -111,6 +114,20 @@ impl Authority {
         Ok(Self { signer: Signer::Absent(absent.clone()), ..authority })
     }
 
+    /// Returns an authority that cannot sign, for an observation. `key` is what the host reports of its key.
+    pub fn with_key_on_host(
+        (ca_cert, key): (&str, KeyFacts),
+        trust: &[String],
+        validity: Duration,
+        now: Timestamp,
+    ) -> Result<Self, PkiError> {
+        let authority = Self::with_command(ca_cert, Vec::new(), trust, validity, now)?;
+        if authority.is_other_key(key) {
+            return Err(PkiError::KeyMismatch(authority.certificate.subject));
+        }
+        Ok(Self { signer: Signer::OnHost, ..authority })
+    }
+
     pub fn with_command(
         ca_cert: &str,
         command: Vec<String>,
@@ -148,7 +165,7 @@ impl Authority {
 
     pub fn sign_command(&self) -> Option<&[String]> {
         match &self.signer {
-            Signer::Key(_) | Signer::Absent(_) => None,
+            Signer::Key(_) | Signer::Absent(_) | Signer::OnHost => None,
             Signer::Command(words) => Some(words),
         }
     }
@@ -156,7 +173,7 @@ impl Authority {
     fn key(&self) -> Result<&KeyPair, PkiError> {
         match &self.signer {
             Signer::Key(key) => Ok(key),
-            Signer::Command(_) => Err(PkiError::NoKey),
+            Signer::Command(_) | Signer::OnHost => Err(PkiError::NoKey),
             Signer::Absent(absent) => Err(PkiError::AbsentKey(absent.clone())),
         }
     }
@@ -194,9 +211,9 @@ impl Authority {
         self.declared.iter().any(|ca| !self.anchors.contains(ca))
     }
 
-    /// Returns whether a PEM text has this CA's key, in any format.
-    pub fn has_key(&self, pem: &str) -> bool {
-        parse_key(pem).is_some_and(|key| is_key_of(&key, &self.certificate))
+    /// Returns whether a key on a host is known not to be this CA's.
+    pub fn is_other_key(&self, key: KeyFacts) -> bool {
+        key.public_digest().is_some_and(|digest| digest != self.certificate.key_digest())
     }
 
     /// Returns the CA's key. rcgen keeps the encoding that it was given, but would label each as PKCS#8.

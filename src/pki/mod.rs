@@ -11,7 +11,7 @@ mod tests;
 use crate::units::Timestamp;
 pub(crate) use authority::{Authorities, Authority, KeyAndCertificate, LocalUser, Usage, for_local_user, new_ca};
 pub(crate) use certificate::{Certificate, ip_address, to_pem};
-pub(crate) use private_key::PrivateKey;
+pub(crate) use private_key::KeyFacts;
 pub(crate) use request::{KeyType, SigningRequest};
 
 /// Why a CA cannot be used, or a certificate cannot be issued. No message quotes a key.

@@ -2,6 +2,7 @@
 
 use super::response::run_script_with_input;
 use crate::host::Host;
+use crate::pki::KeyFacts;
 use crate::runtime::response::run_script;
 use crate::runtime::service::MARGIN;
 use crate::runtime::{RuntimeError, scripts};
@@ -27,6 +28,12 @@ pub(crate) async fn read_certificates(host: &Host, path: &str) -> Result<String,
 /// Returns the private key in a file, or an empty text.
 pub(crate) async fn read_key(host: &Host, path: &str) -> Result<String, RuntimeError> {
     Ok(read(host, "PRIVATE KEY", &[path]).await?.into_iter().map(|file| file.text).collect())
+}
+
+/// Returns what the host can tell of the private key in a file without sending it, or `None` if there is none.
+pub(crate) async fn inspect_key(host: &Host, path: &str) -> Result<Option<KeyFacts>, RuntimeError> {
+    let response = run_script(host, scripts::READ_PUBLIC_KEY, &[path], MARGIN).await?;
+    Ok(response.get("found").map(|_| KeyFacts::of_public_key(response.all("public").join("\n").as_bytes())))
 }
 
 async fn read(host: &Host, kind: &str, paths: &[&str]) -> Result<Vec<PemFile>, RuntimeError> {

@@ -74,7 +74,7 @@ impl<'a> Definition<'a> {
     }
 
     pub fn edit_to(&self, text: &str) -> Result<FileEdit, RuntimeError> {
-        FileEdit::between(&self.file, text).map_err(|why| self.refuse(Refusal::Failed, &why))
+        FileEdit::unredacted(&self.file, text).map_err(|why| self.refuse(Refusal::Failed, &why))
     }
 
     /// Replaces the file with one rename, unless it has changed since it was read.

@@ -182,7 +182,7 @@ impl<'a> ImageInstaller<'a> {
             for (file, text) in
                 files.iter_mut().zip([state.compose, state.env]).filter(|(file, text)| file.text != *text)
             {
-                edits.push(FileEdit::between(file, &text).map_err(|why| definition.refuse(Refusal::Failed, &why))?);
+                edits.push(FileEdit::unredacted(file, &text).map_err(|why| definition.refuse(Refusal::Failed, &why))?);
                 file.text = text;
             }
         }

@@ -20,7 +20,7 @@ use crate::observe::wal::read_aside;
 use crate::plan::model::MissingParts;
 use crate::site::{Site, check_path};
 use crate::spec::model::{Cluster, Container, Runtime};
-use crate::units::{ClusterIdentity, MemberName};
+use crate::units::MemberName;
 
 pub(crate) struct MemberInstallation<'a> {
     host: &'a Host,
@@ -52,20 +52,19 @@ impl<'a> MemberInstallation<'a> {
         .await
     }
 
-    /// Removes all files of a copy that `run` has retired, and the data of the copy before it if nothing was written to that.
-    pub async fn remove_copy(&self, site: &Site, copy: ClusterIdentity, run: &str) -> Result<(), RuntimeError> {
-        let wal = site.wal_dir.as_deref().unwrap_or_default();
-        let args: [&str; 8] = [
+    /// Removes all files of a copy that `run` has retired, and its data if nothing was written to that. Returns whether it was.
+    pub async fn remove_copy(&self, site: &Site, run: &str) -> Result<bool, RuntimeError> {
+        let is_unchanged = self.is_unchanged(site, run).await;
+        let args: [&str; 7] = [
             &self.list,
             self.runtime.unit().unwrap_or_default(),
             &site.data_dir,
-            wal,
+            site.wal_dir.as_deref().unwrap_or_default(),
             &site.binary,
-            &copy.to_string(),
             run,
-            if self.is_unchanged(site, run).await { "unchanged" } else { "changed" },
+            if is_unchanged { "unchanged" } else { "changed" },
         ];
-        self.run(scripts::REMOVE_COPY, &args).await
+        self.run(scripts::REMOVE_COPY, &args).await.map(|()| !is_unchanged)
     }
 
     /// Returns whether the data that `run` has moved aside is known to have no write since its restore.

@@ -64,7 +64,7 @@ pub use binary::{
     prepare_swap, swap_back,
 };
 pub(crate) use certificates::{
-    PemTarget, read_certificate_files, read_certificates, read_key, write_certificates, write_key,
+    PemTarget, inspect_key, read_certificate_files, read_certificates, read_key, write_certificates, write_key,
 };
 pub use copy_progress::CopyProgress;
 pub(crate) use data_aside::{Aside, find_retired};

@@ -109,6 +109,7 @@ scripts! {
     PREPARE_MEMBER = "prepare the member", ["lib-user.sh", "prepare-member.sh"];
     LOAD_UNIT = "load the unit", ["lib-systemd.sh", "load-unit.sh"];
     READ_PEM = "read certificates", ["read-pem.sh"];
+    READ_PUBLIC_KEY = "read a public key", ["read-public-key.sh"];
     WRITE_PEM = "write a certificate file", ["lib-user.sh", "write-pem.sh"];
     STOP_PROCESS = "stop", ["lib-process.sh", "lib-reset.sh", "stop-process.sh"];
     START_PROCESS = "start", ["lib-process.sh", "start-process.sh"];

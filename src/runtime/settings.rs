@@ -37,7 +37,7 @@ pub async fn stage_settings(host: &Host, edit: &FileEdit, keep: &KeepSettings) -
     if edit.kind.names_image() {
         return unmasked(host, edit).await.map(|_| SettingsState::Ready);
     }
-    apply_edit(host, edit, "ready", Some(keep), None).await
+    apply_edit(host, &unmasked(host, edit).await?, "ready", Some(keep), None).await
 }
 
 /// Installs the new file, creating it first if it is not staged. Reloads systemd if the file is a unit.
@@ -66,11 +66,17 @@ pub(super) async fn set_mode(host: &Host, path: &str, mode: &str) -> Result<(), 
     run_script(host, scripts::SET_MODE, &[&check_path("file", path)?, mode], DEADLINE).await.map(drop)
 }
 
+/// Returns the edit with what a plan leaves out: the name of the image, and the values that may be secrets.
 async fn unmasked(host: &Host, edit: &FileEdit) -> Result<FileEdit, RuntimeError> {
-    if !edit.kind.names_image() {
+    if !edit.kind.names_image() && !edit.has_redacted_values() {
         return Ok(edit.clone());
     }
-    Definition::read(host, &edit.path, edit.kind, "").await?.unmasked(edit)
+    let definition = Definition::read(host, &edit.path, edit.kind, "").await?;
+    if edit.kind.names_image() {
+        return definition.unmasked(edit);
+    }
+    // The script compares the file's digest, so it refuses one that has lost a value.
+    Ok(FileEdit { hunks: edit.revealed_hunks(&definition.file.text), ..edit.clone() })
 }
 
 pub(super) async fn apply_edit(

@@ -32,6 +32,9 @@ const WANTED: ABI = ABI::V9;
 /// On x86-64, a system call has a second number with this bit set.
 const X32_CALL: i64 = 0x4000_0000;
 
+/// The bits of a socket's type that are not flags.
+const SOCKET_TYPE_MASK: u64 = 0xf;
+
 /// What a program needs to start, and to resolve `localhost`.
 const SYSTEM_PATHS: [&str; 12] = [
     "/usr/bin",
@@ -52,8 +55,8 @@ const SYSTEM_PATHS: [&str; 12] = [
 pub(super) fn offered() -> Option<Sandbox> {
     let helper = std::env::current_exe().ok()?;
     // A restriction ends with its thread.
-    let status = std::thread::spawn(|| restrict(&Access::default()).ok()).join().ok()??;
-    Some(Sandbox::Landlock { helper, is_complete: status == RulesetStatus::FullyEnforced })
+    std::thread::spawn(|| restrict(&Access::default()).ok()).join().ok()??;
+    Some(Sandbox::Landlock { helper })
 }
 
 pub(super) fn prefix(helper: &Path, access: &Access) -> Vec<OsString> {
@@ -91,21 +94,37 @@ fn confine(access: &str) -> io::Result<()> {
     )?)
 }
 
-fn restrict(access: &Access) -> io::Result<RulesetStatus> {
+fn restrict(access: &Access) -> io::Result<()> {
     let status = restrict_files(access).map_err(io::Error::other)?;
     if !access.network {
-        let filter = network_filter().map_err(io::Error::other)?;
+        let may_connect = access.has_peers && status == RulesetStatus::FullyEnforced;
+        let filter = network_filter(may_connect).map_err(io::Error::other)?;
         seccompiler::apply_filter(&filter).map_err(io::Error::other)?;
     }
-    Ok(status)
+    Ok(())
 }
 
 /// Returns a filter that allows only Unix sockets. Landlock covers TCP and UDP only in recent kernels, and MPTCP and SCTP in none.
-fn network_filter() -> Result<BpfProgram, BackendError> {
-    let is_not_unix = SeccompCondition::new(0, SeccompCmpArgLen::Dword, SeccompCmpOp::Ne, libc::AF_UNIX as u64)?;
-    // io_uring can create a socket without that call.
-    let denied =
-        [(libc::SYS_socket, vec![SeccompRule::new(vec![is_not_unix])?]), (libc::SYS_io_uring_setup, Vec::new())];
+///
+/// Without `may_connect`, the program can only listen. It then reaches no socket of the controller, such as that of an SSH agent.
+fn network_filter(may_connect: bool) -> Result<BpfProgram, BackendError> {
+    let rule = |argument, operation, value: i32| {
+        SeccompRule::new(vec![SeccompCondition::new(argument, SeccompCmpArgLen::Dword, operation, value as u64)?])
+    };
+    let mut sockets = vec![rule(0, SeccompCmpOp::Ne, libc::AF_UNIX)?];
+    // A datagram socket can send to any address without a connection. Linux takes a raw Unix socket for one.
+    for kind in [libc::SOCK_DGRAM, libc::SOCK_RAW] {
+        sockets.push(rule(1, SeccompCmpOp::MaskedEq(SOCKET_TYPE_MASK), kind)?);
+    }
+    // io_uring can create a socket without those calls.
+    let mut denied = vec![
+        (libc::SYS_socket, sockets.clone()),
+        (libc::SYS_socketpair, sockets),
+        (libc::SYS_io_uring_setup, Vec::new()),
+    ];
+    if !may_connect {
+        denied.push((libc::SYS_connect, Vec::new()));
+    }
     let mut rules = BTreeMap::new();
     for (call, cases) in denied {
         rules.insert(call | X32_CALL, cases.clone());

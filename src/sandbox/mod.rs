@@ -35,6 +35,9 @@ pub(crate) struct Access {
     pub write: Vec<PathBuf>,
     /// It may use the network that it is started in.
     pub network: bool,
+    /// It needs to connect to the Unix sockets of other programs in `write`. A sandbox that cannot tell those from the
+    /// controller's denies that too.
+    pub has_peers: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,8 +49,6 @@ pub(crate) enum Sandbox {
     Landlock {
         /// This program, which restricts itself and then becomes the other one.
         helper: PathBuf,
-        /// The kernel's Landlock also covers Unix sockets and signals.
-        is_complete: bool,
     },
     Unavailable,
 }
@@ -117,7 +118,7 @@ impl Sandbox {
                 confine.push("--".into());
                 confine
             }
-            Self::Landlock { helper, .. } => landlock::prefix(helper, access),
+            Self::Landlock { helper } => landlock::prefix(helper, access),
             Self::Unavailable => Vec::new(),
         }
     }
@@ -150,7 +151,7 @@ mod tests {
         }
         let sandbox = Sandbox::best().await;
         assert!(matches!(sandbox, Sandbox::Namespaces { .. }), "{sandbox:?}");
-        let access = Access { read: vec![input], write: vec![output.clone()], network: false };
+        let access = Access { read: vec![input], write: vec![output.clone()], ..Access::default() };
         let succeeds = async |script: &str| {
             let mut command = command(sandbox.prefix(&access), "/bin/sh");
             command.args(["-c", script]).env("PATH", PATH).current_dir(root.path());

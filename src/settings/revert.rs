@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use super::{FEATURE_GATES, RequiredOptions, Rewrite, rewrite};
 use crate::erased::CollectMap as _;
 use crate::facts::inventory::{HostFacts, MemberFacts, OptionSource};
+use crate::facts::redaction::is_redacted;
 use crate::facts::reverts::{DefinitionSource, Reverts};
 use crate::facts::settings::{FileEdit, SettingsChange, SettingsFile, SettingsKind};
 use crate::formats::options::Sources;
 use crate::knowledge::Knowledge;
 use crate::site::{CreateSpec, UnitTemplate, container_mounts, layout, member_args};
 use crate::spec::model::Cluster;
-use crate::units::{HIDDEN, MemberName, Version, option_variable};
+use crate::units::{MemberName, Version, option_variable};
 
 /// etcd reads it only as a variable.
 pub(crate) const ARCH_OPTION: &str = "unsupported-arch";
@@ -76,7 +77,7 @@ impl Reverter<'_> {
             }
         };
         let text = layout(&spec.runtime).definition(&spec)?.ok()?;
-        if !has_own_place || facts.config_file.is_some() || facts.started_by_other || text.contains(HIDDEN) {
+        if !has_own_place || facts.config_file.is_some() || facts.started_by_other || is_redacted(&text) {
             return None;
         }
 

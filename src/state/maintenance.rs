@@ -22,6 +22,8 @@ pub(crate) enum MaintenanceRecord<'a> {
     Dispute,
     /// The last comparison of the members' snapshots.
     Comparison,
+    /// The public keys of the change log's recorders.
+    Recorders,
 }
 
 impl MaintenanceRecord<'_> {
@@ -31,6 +33,7 @@ impl MaintenanceRecord<'_> {
             Self::Pause(None) => format!("{folder}/{PAUSES}/cluster.json"),
             Self::Pause(Some(member)) => format!("{folder}/{PAUSES}/member-{member}.json"),
             Self::Reservation => format!("{folder}/reservation.json"),
+            Self::Recorders => format!("{folder}/recorders.json"),
             Self::Ledger => format!("{folder}/ledger.json"),
             Self::Dispute => format!("{folder}/dispute.json"),
             Self::Comparison => format!("{folder}/comparison.json"),

@@ -14,6 +14,7 @@ mod maintenance;
 mod migrate;
 pub(crate) mod plan_file;
 mod runs;
+mod scratch;
 mod shared;
 mod store;
 
@@ -32,6 +33,7 @@ pub use lock::{LockSeen, StateLock};
 pub(crate) use maintenance::MaintenanceRecord;
 pub use runs::{RunHead, StoredRun, ids_in};
 pub(crate) use runs::{final_backup_id, run_of_backup, second_backup_id};
+pub(crate) use scratch::{is_in_use as is_scratch_in_use, remove_all as remove_scratch};
 
 use self::local::LocalStore;
 use self::shared::{SharedJournal, SharedStore};
@@ -319,13 +321,24 @@ impl State {
         self.store.write_baseline(&baseline_key(cluster), text);
     }
 
+    /// Returns the path of the key with which this machine signs change logs. It is never in a bucket.
+    pub(crate) fn recorder_key_path(&self) -> Result<PathBuf, StateError> {
+        Ok(self.private("keys")?.join("recorder"))
+    }
+
     /// Returns the directory for short-lived SSH sockets. The code that connects creates it.
     pub fn socket_dir(&self) -> PathBuf {
         self.dir.join("sockets")
     }
 
-    /// Returns the directory for test restores, which is emptied after each one.
+    /// Returns the directory for temporary files. It is removed when this process ends, even by a kill.
     pub fn scratch_dir(&self) -> Result<PathBuf, StateError> {
+        let parent = self.private("scratch")?;
+        scratch::own_dir(&parent).map_err(StateError::io(&parent, "cannot be written"))
+    }
+
+    /// Returns the directory for files that have no name, or that the next command needs.
+    pub fn lasting_scratch_dir(&self) -> Result<PathBuf, StateError> {
         self.private(&self.cluster.as_ref().map_or_else(|| "scratch".to_owned(), |name| format!("scratch/{name}")))
     }
 

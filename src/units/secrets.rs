@@ -22,11 +22,15 @@ pub fn without_secrets(text: &str) -> Cow<'_, str> {
         let in_json = format!(r#"(?<json>"{name}(?:=|":"|","variable-value":")|"-{name}",")(?:[^"\\\n]|\\.)*"#);
         let to_end_of_line = format!("(?<plain>{name}=).*");
         let in_url = r#"(?<url>://[^/@: "]*:)[^/ "]*(?<at>@)"#;
+        // Whatever etcd does not recognize is meant for something else.
+        let unrecognized = r#"(?<unknown>unrecognized environment variable [0-9A-Z_]+=).*"#;
+        let unrecognized_in_json = r#"(?<unknown_json>"environment-variable":"[0-9A-Z_]+=)(?:[^"\\\n]|\\.)*"#;
         // The pattern is constant, and the tests compile it.
-        Regex::new(&format!("{in_json}|{to_end_of_line}|{in_url}")).expect("a valid pattern")
+        Regex::new(&format!("{unrecognized}|{unrecognized_in_json}|{in_json}|{to_end_of_line}|{in_url}"))
+            .expect("a valid pattern")
     });
-    if is_secret(text) || (text.contains('@') && text.contains("://")) {
-        SECRET.replace_all(text, format!("${{json}}${{plain}}${{url}}{HIDDEN}${{at}}"))
+    if is_secret(text) || text.contains("environment") || (text.contains('@') && text.contains("://")) {
+        SECRET.replace_all(text, format!("${{unknown}}${{unknown_json}}${{json}}${{plain}}${{url}}{HIDDEN}${{at}}"))
     } else {
         Cow::Borrowed(text)
     }
@@ -59,6 +63,8 @@ mod tests {
             (r#"{"environment-variable":"ETCD_ROOT_PASSWORD=%","level":"warn"}"#, r#"a \"b\" c"#),
             (r#"{"variable-name":"ETCD_DISCOVERY_PASSWORD","variable-value":"%"}"#, "abc"),
             (r#"{"args":["etcd","--discovery-password","%","--discovery-password=%","--name=m1"]}"#, "abc"),
+            ("W | pkg/flags: unrecognized environment variable ETCD_LOGIN=%", "root:abc"),
+            (r#"{"msg":"unrecognized environment variable","environment-variable":"ETCD_LOGIN=%"}"#, "root:abc"),
             ("proxy http://me:%@proxy:3128/ does not answer", "a@b:c"),
             ("invalid user ID or password at http://10.0.0.1:2379 on deploy@h1", ""),
         ] {

@@ -53,9 +53,7 @@ pub(crate) enum Output<'a> {
         cluster: &'a ClusterName,
         member: &'a MemberName,
         leader: Option<&'a MemberName>,
-        /// From `-reserve`.
-        #[serde(skip_serializing_if = "Option::is_none")]
-        reservation: Option<&'a Reservation>,
+        reservation: &'a Reservation,
     },
     /// The pauses and the reservation that the state now has: `maintain pause`, `maintain resume`, `prepare-stop -release`.
     Holds { cluster: &'a ClusterName, holds: &'a [Hold] },

@@ -18,7 +18,7 @@ pub(crate) fn no_reboot_text(cluster: &ClusterName, style: Style) -> String {
 pub(crate) fn stop_prepared_text(
     member: &MemberName,
     leader: Option<&MemberName>,
-    reservation: Option<&Reservation>,
+    reservation: &Reservation,
     style: Style,
 ) -> String {
     let leadership = match leader {
@@ -26,9 +26,12 @@ pub(crate) fn stop_prepared_text(
         Some(leader) => format!(" The leader is {leader}."),
         None => String::new(),
     };
-    let reserved =
-        reservation.map(|reservation| format!(" No other member may stop until {}.", reservation.until.whole_second()));
-    line(Tone::Good, &format!("{member} can stop now.{leadership}{}", reserved.unwrap_or_default()), style)
+    let until = reservation.until.whole_second();
+    let reserved = match reservation.process {
+        Some(_) => format!("No other member may stop until it is back, or until {until}."),
+        None => format!("No other member may stop until {until}."),
+    };
+    line(Tone::Good, &format!("{member} can stop now.{leadership}"), style) + &line(Tone::Plain, &reserved, style)
 }
 
 pub(crate) fn holds_text(cluster: &ClusterName, holds: &[Hold], style: Style) -> String {
@@ -148,6 +151,11 @@ fn describe_hindrance(hindrance: &Hindrance) -> String {
             format!("the host of {member} asks for a reboot, less than a day after run {run} rebooted it")
         }
         Hindrance::MoreThanRenewal => "the certificates need more than a renewal, which is a job for apply".to_owned(),
+        Hindrance::UnsyncedDefrag { member } => format!(
+            "{member} needs a defragmentation, after which its release can lose writes in a crash. Upgrade etcd, or run {} \
+             and then `sync` on each host",
+            quorate!("defrag")
+        ),
         Hindrance::Unknown { chore: Chore::Defrag, member } => {
             format!("{member} does not report how much of its database is free, which takes etcd 3.4")
         }

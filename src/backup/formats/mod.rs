@@ -5,6 +5,7 @@ pub(super) mod checksum;
 pub(super) mod damage;
 pub(super) mod directory;
 pub(super) mod identities;
+pub(crate) mod kept_file;
 pub(super) mod limits;
 pub(super) mod listing;
 pub(super) mod manifest;

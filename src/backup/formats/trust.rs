@@ -3,11 +3,13 @@
 
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use crate::crypto;
 use crate::facts::origin::{Doubt, DoubtReason, StoredContent};
 use crate::spec::model::Cluster;
 use crate::store::Stamp;
-use crate::units::Timestamp;
+use crate::units::{Revision, Timestamp};
 
 /// How far a writer's clock may be ahead. It covers a clock that is set to the wrong time zone.
 const MAX_CLOCK_SKEW: Duration = Duration::from_secs(24 * 3600);
@@ -19,6 +21,23 @@ pub(crate) struct Trust {
     pub(in crate::backup) signers: Vec<String>,
     pub(in crate::backup) expects_encryption: bool,
     pub(in crate::backup) allows_unsigned: bool,
+    /// Only for the change log, and only without `signers`.
+    pub(in crate::backup) recorders: Option<RecorderKeys>,
+}
+
+/// What the state has on record about the recorders of a change log. Each signs with a key of its own, which stays on its machine.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct RecorderKeys {
+    pub public_keys: Vec<String>,
+    /// Where the log ended when the first key was recorded. Nothing proves who wrote the blocks up to there.
+    pub unproved_until: Option<LogPoint>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct LogPoint {
+    /// The number of the timeline.
+    pub timeline: u32,
+    pub revision: Revision,
 }
 
 /// What is known about one piece of content.
@@ -33,6 +52,8 @@ pub(in crate::backup) struct Provenance {
 pub(in crate::backup) enum InState {
     Matches,
     Differs,
+    /// The state has the keys of the log's recorders, and none of them has signed it.
+    OfUnknownRecorder,
     Unknown,
 }
 
@@ -42,11 +63,16 @@ impl Trust {
             signers: cluster.backup_signers.clone(),
             expects_encryption: !cluster.backup.encrypt_to.is_empty(),
             allows_unsigned: false,
+            recorders: None,
         }
     }
 
     pub fn allowing_unsigned(self, allows_unsigned: bool) -> Self {
         Self { allows_unsigned, ..self }
+    }
+
+    pub fn with_recorders(self, recorders: Option<RecorderKeys>) -> Self {
+        Self { recorders: recorders.filter(|_| !self.expects_signatures()), ..self }
     }
 
     pub fn expects_signatures(&self) -> bool {
@@ -62,6 +88,7 @@ impl Trust {
         let reasons = [
             (DoubtReason::Differs, found.in_state == InState::Differs),
             (DoubtReason::Unsigned, self.expects_signatures() && !found.is_signed),
+            (DoubtReason::UnknownRecorder, found.in_state == InState::OfUnknownRecorder),
             (DoubtReason::DatedInFuture, found.is_dated_in_future),
             (DoubtReason::Unproved, !self.expects_signatures() && found.in_state == InState::Unknown),
             (DoubtReason::Unencrypted, self.expects_encryption && !found.is_encrypted),
@@ -74,7 +101,7 @@ impl Trust {
     pub fn refuses<'d>(&self, doubts: &'d [Doubt]) -> Option<&'d Doubt> {
         doubts.iter().find(|doubt| match doubt.reason {
             DoubtReason::Differs => true,
-            DoubtReason::Unsigned => !self.allows_unsigned,
+            DoubtReason::Unsigned | DoubtReason::UnknownRecorder => !self.allows_unsigned,
             DoubtReason::DatedInFuture | DoubtReason::Unproved | DoubtReason::Unencrypted => false,
         })
     }

@@ -14,11 +14,11 @@ use prost::Message as _;
 use super::catalog::{Extent, TimelineId};
 use crate::backup::formats::identities::Identities;
 use crate::backup::formats::limits::MAX_SEGMENT_SIZE;
-use crate::backup::formats::trust::{InState, Provenance, Trust};
+use crate::backup::formats::trust::{InState, LogPoint, Provenance, RecorderKeys, Trust};
 use crate::backup::log_error::Flaw;
 use crate::crypto::{DecryptError, SigningKey};
 use crate::etcd::{HashKv, Transaction};
-use crate::facts::origin::{Doubt, StoredContent};
+use crate::facts::origin::{Doubt, DoubtReason, StoredContent};
 use crate::store::bounded;
 use crate::units::{Bytes, Revision, Sha256, Timestamp};
 
@@ -161,21 +161,45 @@ impl<'a> Block<'a> {
     /// Refuses a block that lacks a required signature, and otherwise returns the doubts about it.
     pub fn check_origin(&self, trust: &Trust) -> Result<Vec<Doubt>, Flaw> {
         let found = Provenance {
-            is_signed: trust.expects_signatures() && self.is_signed(trust),
-            in_state: InState::Unknown,
+            is_signed: self.is_signed_by(&trust.signers),
+            in_state: trust.recorders.as_ref().map_or(InState::Unknown, |recorders| self.in_state(recorders)),
             is_encrypted: !self.is_plain(),
             // A block's revisions decide where it belongs. Only a restore to a time depends on its date.
             is_dated_in_future: false,
         };
         let doubts = trust.doubts(&StoredContent::ChangeLog, &found);
-        if trust.refuses(&doubts).is_some() { Err(Flaw::Unsigned) } else { Ok(doubts) }
+        match trust.refuses(&doubts).map(|doubt| doubt.reason) {
+            Some(DoubtReason::UnknownRecorder) => Err(Flaw::UnknownRecorder),
+            Some(_) => Err(Flaw::Unsigned),
+            None => Ok(doubts),
+        }
     }
 
-    fn is_signed(&self, trust: &Trust) -> bool {
+    fn in_state(&self, recorders: &RecorderKeys) -> InState {
+        let timeline = TimelineId::parse(&self.header.timeline).map_or(u32::MAX, |id| id.number);
+        let end = LogPoint { timeline, revision: Revision(self.header.last) };
+        if self.is_signed_by(&recorders.public_keys) {
+            InState::Matches
+        } else if recorders.unproved_until.is_some_and(|until| end <= until) {
+            InState::Unknown
+        } else {
+            InState::OfUnknownRecorder
+        }
+    }
+
+    fn is_signed_by(&self, public_keys: &[String]) -> bool {
+        if public_keys.is_empty() {
+            return false;
+        }
         let signature = &self.header.signature;
         let field = signature_field(signature.clone());
         let Some(unsigned_header) = self.encoded_header.strip_suffix(field.as_slice()) else { return false };
-        trust.verifies(SIGNED_NAME, &signed_content(unsigned_header, self.body), signature.as_bytes())
+        crate::crypto::is_signed_by(
+            public_keys,
+            SIGNED_NAME,
+            &signed_content(unsigned_header, self.body),
+            signature.as_bytes(),
+        )
     }
 
     /// Returns exactly the revisions that the header names.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::backup::formats::damage;
+use crate::backup::formats::trust::LogPoint;
 use crate::erased::Order as _;
 use crate::store::Stamp;
 use crate::units::{ClusterId, Revision, Timestamp};
@@ -173,6 +174,10 @@ impl Catalog {
     /// The newest timeline, and the segment at its end.
     pub fn end(&self) -> Option<(TimelineId, Extent)> {
         self.timelines.iter().rev().find_map(|(id, timeline)| Some((*id, timeline.end()?)))
+    }
+
+    pub fn end_point(&self) -> Option<LogPoint> {
+        self.end().map(|(timeline, extent)| LogPoint { timeline: timeline.number, revision: extent.last })
     }
 
     /// The highest revision that any timeline has reached.

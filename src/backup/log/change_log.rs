@@ -20,6 +20,7 @@ use crate::backup::repository::Repository;
 use crate::backup::stores::folder::{self, Withheld};
 use crate::spec::model::{Cluster, Retention};
 use crate::store::Folder;
+use crate::units::Timestamp;
 
 /// Names the recorder that started last. The cluster's identity follows it. The stored format fixes this key.
 pub(super) const RECORDER: &str = "follower";
@@ -109,6 +110,12 @@ impl ChangeLog {
 
     pub fn has_other_recorder(&self, name: &str) -> Result<bool, BackupError> {
         Ok(self.get(&self.recorder_key())?.is_some_and(|found| found != name.as_bytes()))
+    }
+
+    /// Whether a recorder has started so recently that what it has stored cannot have expired.
+    pub fn has_recent_recorder(&self, now: Timestamp) -> bool {
+        let started = self.folder.files().ok().and_then(|mut objects| objects.remove(&self.recorder_key()));
+        started.is_some_and(|stamp| now.since(stamp.changed_at()) < self.retention.keep_log.duration())
     }
 
     pub(super) fn recorder_key(&self) -> String {

@@ -79,7 +79,7 @@ impl ChangeLog {
     /// Whether a restore would refuse the newest block for its signature, which no listing shows.
     pub fn ends_unsigned(&self, catalog: &Catalog) -> bool {
         let Some((timeline, extent)) = catalog.end() else { return false };
-        if !self.trust.expects_signatures() {
+        if !self.trust.expects_signatures() && self.trust.recorders.is_none() {
             return false;
         }
         let Ok(Some(bytes)) = self.get(&extent.key(timeline)) else { return false };

@@ -459,6 +459,7 @@ impl Node {
             options.push("--force-new-cluster");
         }
         let launch = Launch {
+            has_peers: true,
             name: self.name.as_str(),
             data_dir: &self.data_dir,
             addresses: &self.addresses,

@@ -3,21 +3,21 @@
 
 use std::io::{Read, Write};
 use std::path::Path;
-use std::sync::LazyLock;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use regex::Regex;
 use serde::{Deserialize, Serialize};
 
 use super::folder::stream_error;
 use crate::backup::error::BackupError;
 use crate::backup::formats::identities::Identities;
 use crate::backup::formats::setup_files::{SetupFile, SetupFiles};
-use crate::facts::setup::{ClusterSetup, FileContent, FileRole, HostFile};
+use crate::facts::redaction::StorableText;
+use crate::facts::setup::{ClusterSetup, FileContent, FileRole};
+use crate::formats::bare_container::Inspection;
 use crate::pki::to_pem;
 use crate::store::{Directory, Folder, bounded};
-use crate::units::{Bytes, Sha256, Timestamp, without_secrets};
+use crate::units::{Bytes, Sha256, Timestamp};
 
 const PUBLIC: &str = "setup.json";
 const ENCRYPTED: &str = "setup.json.age";
@@ -146,15 +146,17 @@ fn encrypt(plain: &[u8], recipients: &[String]) -> std::io::Result<Vec<u8>> {
 fn public_part(setup: &ClusterSetup, is_encrypted: bool) -> ClusterSetup {
     let mut public = setup.clone();
     for member in public.values_mut() {
-        let users = member.files.iter().filter(|file| file.role > FileRole::Environment);
-        let commands: String = users.filter_map(HostFile::text).collect();
+        let of_container =
+            member.container.iter().flat_map(|container| container.name.iter().chain([&container.image]));
+        let names = member.options.values().chain(of_container).chain([&member.address, &member.hostname]);
+        let names: Vec<&str> = names.chain(&member.account).map(String::as_str).collect();
         for file in member.files.iter_mut().filter(|file| file.content != FileContent::Omitted) {
             file.content = match (file.role, file.text()) {
                 (FileRole::Directory, _) => continue,
                 (FileRole::Certificate | FileRole::TrustedCa, _) => FileContent::Text(to_pem(&file.certificates())),
                 _ if is_encrypted => FileContent::Sealed,
-                (FileRole::Environment, Some(text)) => public_variables(text, &commands),
-                (role, Some(text)) if role.configures() && !may_have_secret(text) => continue,
+                (FileRole::Inspection, Some(text)) => public_inspection(text, &names),
+                (role, Some(text)) if role.configures() => public_text(text, &names),
                 _ => FileContent::Omitted,
             };
         }
@@ -162,67 +164,23 @@ fn public_part(setup: &ClusterSetup, is_encrypted: bool) -> ClusterSetup {
     public
 }
 
-fn may_have_secret(text: &str) -> bool {
-    static SECRET: LazyLock<Regex> = LazyLock::new(|| {
-        let name = "(?i-u:password|secret|credential|(api|access|private)[_-]?key)|(?-u:_TOKEN)";
-        let login = r#"ETCDCTL_USER["']?([=:][^\n]*:|\n *value:[^\n]*:)|(etcdctl|curl)[^\n]* (-u|--user)[ =][^ \n]*:"#;
-        // The pattern is constant, and the tests compile it.
-        Regex::new(&format!(r#"({name})[A-Za-z_-]*["']?([=: ] *["']?[^\s\[{{]|\n *value:)|PRIVATE KEY|{login}"#))
-            .expect("a valid pattern")
-    });
-    // Despite their names, these two options hold no secret.
-    let text = text.replace("ETCD_INITIAL_CLUSTER_TOKEN", "").replace("ETCD_AUTH_TOKEN", "");
-    SECRET.is_match(&text) || without_secrets(&text) != text.as_str()
+fn public_text(text: &str, names: &[&str]) -> FileContent {
+    // A revocation list is the only such file that is not for people to read.
+    if text.starts_with("-----BEGIN X509 CRL-----") && !text.contains("PRIVATE KEY") {
+        return FileContent::Text(text.to_owned());
+    }
+    match StorableText::of(text, names) {
+        StorableText::Complete(text) => FileContent::Text(text),
+        StorableText::Partial(text) => FileContent::Partial(text),
+        StorableText::Unusable => FileContent::Omitted,
+    }
 }
 
-/// Keeps the variables of etcd and Go, and those that the commands refer to. Any other may be a secret.
-fn public_variables(text: &str, commands: &str) -> FileContent {
-    let is_needed = |name: &str| {
-        let is_used = commands.contains(&format!("${name}")) || commands.contains(&format!("${{{name}"));
-        name.starts_with("ETCD") || ["GOMAXPROCS", "GOGC", "GOMEMLIMIT", "GODEBUG"].contains(&name) || is_used
-    };
-    let mut kept = String::new();
-    let mut is_whole = true;
-    for line in text.replace("\\\n", "").lines().filter(|line| !line.trim().is_empty()) {
-        let name = line.trim_start_matches(['#', ' ']).split_once('=').map(|(name, _)| name.trim());
-        let is_comment = line.trim_start().starts_with(['#', ';']);
-        if !is_comment && line.matches('"').count() % 2 == 1 {
-            // A value that spans lines cannot be told from the variables around it.
-            return FileContent::Omitted;
-        }
-        if name.is_some_and(is_needed) && !may_have_secret(line) {
-            kept.extend([line, "\n"]);
-        } else {
-            is_whole &= is_comment;
-        }
-    }
-    if is_whole { FileContent::Text(kept) } else { FileContent::Partial(kept) }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_environment_file_loses_what_may_be_secret() {
-        let kept = "ETCD_INITIAL_CLUSTER_TOKEN=prod\nARGS=--debug\n";
-        let text = format!("{kept}ETCD_ROOT_PASSWORD=a\nDATABASE=b\n# the key is c\nETCD_X=http://me:d@proxy\n");
-        assert!(public_variables(&text, "ExecStart=/bin/etcd $ARGS") == FileContent::Partial(kept.to_owned()));
-    }
-
-    #[test]
-    fn secrets_are_found_in_every_kind_of_definition() {
-        for text in [
-            "Environment=VAULT_TOKEN=a",
-            "ROOT_PASSWORD: a",
-            "- name: API_KEY\n  value: a",
-            "--password a",
-            "ETCDCTL_USER=root:a",
-            "- name: ETCDCTL_USER\n  value: root:a",
-            "etcdctl --user=root:a get x",
-        ] {
-            assert!(may_have_secret(text), "{text}");
-        }
-        assert!(!may_have_secret("etcd --initial-cluster-token=prod --key-file=/etc/etcd/server.key"));
+/// The record of a container is only of use as a whole.
+fn public_inspection(json: &str, names: &[&str]) -> FileContent {
+    let given = serde_json::from_str::<Inspection>(json).map(|inspection| inspection.given_values());
+    match given.map(|given| StorableText::of(&given, names)) {
+        Ok(StorableText::Complete(_)) => FileContent::Text(json.to_owned()),
+        _ => FileContent::Omitted,
     }
 }

@@ -82,6 +82,8 @@ pub(in crate::backup) struct Launch<'a> {
     pub addresses: &'a Addresses,
     pub options: &'a [&'a str],
     pub serves_v2: bool,
+    /// It connects to other members.
+    pub has_peers: bool,
 }
 
 impl Launcher {
@@ -161,7 +163,7 @@ impl Launcher {
         for socket in [client_url, peer_url].into_iter().filter_map(|url| url.strip_prefix("unix://")) {
             let _ = std::fs::remove_file(self.dir.join(socket));
         }
-        let mut command = self.wrapper(release, &data_dir);
+        let mut command = self.wrapper(release, &data_dir, launch.has_peers);
         command
             .arg(release.dir.join("etcd"))
             .args(["--name", launch.name, "--data-dir"])
@@ -205,7 +207,7 @@ impl Launcher {
     }
 
     /// Returns the command up to etcd's path. The wrapper script and the relay share etcd's network, but not its confinement.
-    fn wrapper(&self, release: &Release, data_dir: &Path) -> Command {
+    fn wrapper(&self, release: &Release, data_dir: &Path, has_peers: bool) -> Command {
         let own_network = self.transport != Transport::LoopbackTls;
         let enter = release.sandbox.and_then(|sandbox| sandbox.enter(own_network));
         let mut command = clean_command(enter.unwrap_or_else(|| self.network.prefix()), Path::new("/bin/sh"));
@@ -216,6 +218,7 @@ impl Launcher {
                 read: vec![release.dir.clone()],
                 write: vec![data_dir.to_owned(), self.dir.clone()],
                 network: self.transport != Transport::UnixSockets,
+                has_peers,
             }));
         }
         command

@@ -76,8 +76,10 @@ impl TestRestore {
         let launcher = Launcher::new(release, network, by_certificate)?;
         let addresses = &launcher.addresses(0)?;
         let serves_v2 = start != Start::Plain;
-        let etcd =
-            launcher.launch(release, &Launch { name: LONE_NAME, data_dir, addresses, options: &options, serves_v2 })?;
+        let etcd = launcher.launch(
+            release,
+            &Launch { name: LONE_NAME, data_dir, addresses, options: &options, serves_v2, has_peers: false },
+        )?;
         let label = format!("the restored copy under etcd {}", release.version);
         let client = launcher.client(release, addresses, label, deadline_for(size));
         Ok(Self { client, etcd, _launcher: launcher })

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 
-use crate::cli::args::CommonOptions;
+use crate::cli::args::{AcceptOptions, CommonOptions};
 use crate::cli::command::{Example, SpecCommand, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
@@ -30,12 +30,14 @@ pub(in crate::cli) struct PrepareStopArgs {
     /// Keep trying for this long, such as 10m.
     #[arg(long, value_name = "DURATION")]
     wait: Option<Span>,
-    /// Say no to every other member for this long, and keep `maintain` waiting.
+    /// Say no to every other member for this long, even once this one is back. By default, for 10m or until then.
     #[arg(long, value_name = "DURATION")]
     reserve: Option<Span>,
     /// Only end the member's reservation.
     #[arg(long, conflicts_with = "reserve")]
     release: bool,
+    #[command(flatten)]
+    accept: AcceptOptions,
     #[command(flatten)]
     common: CommonOptions,
 }
@@ -44,7 +46,10 @@ impl SpecCommand for PrepareStopArgs {
     const EXAMPLES: &[Example] = &[
         example("quorate prepare-stop m2", "Exit with 0 only if the cluster can do without m2."),
         example("quorate prepare-stop -wait=10m m2", "Wait until the previous member is back and has caught up."),
-        example("quorate prepare-stop -reserve=30m m2", "Also keep every other member from stopping."),
+        example(
+            "quorate prepare-stop -reserve=30m m2",
+            "Keep every other member from stopping, also after m2 has restarted.",
+        ),
         example("quorate prepare-stop -release m2", "End that reservation, once m2 is back."),
     ];
     const DOES_WORK: bool = true;
@@ -70,7 +75,7 @@ async fn prepare(args: &PrepareStopArgs, context: &Context) -> Result<Exit, Fail
         let attempt = match session::lock(context, &mut session, "prepare-stop", LockFor::Task) {
             Ok(()) => {
                 let planner = Planner::new(Observer::new(&session));
-                prepare_member_stop(&planner, &member, args.reserve)
+                prepare_member_stop(&planner, &member, args.reserve, &context.accepted)
                     .await
                     .map_err(|error| session_failure(error, &session.cluster))
             }
@@ -90,7 +95,7 @@ async fn prepare(args: &PrepareStopArgs, context: &Context) -> Result<Exit, Fail
         tokio::time::sleep(RETRY_DELAY).await;
     };
     let leader = leader.as_ref();
-    let reservation = reservation.as_ref();
+    let reservation = &reservation;
     let result = Output::StopPrepared { cluster: &session.cluster.name, member: &member, leader, reservation };
     context.screen.show(&result, |style| stop_prepared_text(&member, leader, reservation, style));
     Ok(Exit::Success)

@@ -22,6 +22,7 @@ use crate::erased::CollectMap as _;
 use crate::facts::identity::{BranchBasis, Identification, IdentityRecord};
 use crate::facts::inventory::{Addresses, Inventory, MemberFacts};
 use crate::facts::profile::Profile;
+use crate::facts::redaction::redact;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::url_list;
 use crate::health::causes::{FailedCommand, healthy_profile};
@@ -78,6 +79,9 @@ pub struct Baseline {
     /// It has replaced one that could not be read. No person has accepted `members` since, so they may have manual changes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) was_damaged: bool,
+    /// The stored text has values that may be secrets, as release 0.5.0 wrote it, and has to be replaced.
+    #[serde(skip)]
+    pub(crate) needs_rewrite: bool,
 }
 
 /// Returns a digest of how each member is reached, which is the same in every checkout of the spec.
@@ -98,7 +102,19 @@ fn places(cluster: &Cluster) -> BTreeSet<Sha256> {
 impl Baseline {
     /// Reads a stored baseline. A damaged one is not taken for a missing one, which the next observation would silently replace.
     pub(crate) fn parse(text: &[u8]) -> Self {
-        serde_json::from_slice(text).unwrap_or_else(|_| Self::damaged())
+        let Ok(stored) = serde_json::from_slice::<Self>(text) else { return Self::damaged() };
+        let redacted = stored.clone().redacted();
+        Self { needs_rewrite: redacted != stored, ..redacted }
+    }
+
+    fn redacted(mut self) -> Self {
+        for outline in self.members.values_mut().filter_map(|member| member.outline.as_mut()) {
+            outline.lines_mut().for_each(|line| *line = redact(line));
+        }
+        self.written.values_mut().for_each(Written::redact);
+        self.unaccepted.values_mut().for_each(Unaccepted::redact);
+        self.healthy.values_mut().for_each(Profile::redact_options);
+        self
     }
 
     /// The identity record comes back from the hosts and the backups, as in a fresh checkout.

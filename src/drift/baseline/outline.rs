@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use similar::{Algorithm, DiffTag, capture_diff_slices};
 
 use crate::erased::CollectMap as _;
+use crate::facts::redaction::redact;
 use crate::knowledge::Knowledge;
 use crate::settings::revert::ARCH_OPTION;
 use crate::units::{HIDDEN, without_credentials};
@@ -34,6 +35,10 @@ impl Outline {
 
     pub fn lines(&self) -> impl Iterator<Item = &String> {
         self.0.values().flatten()
+    }
+
+    pub fn lines_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        self.0.values_mut().flatten()
     }
 
     pub fn has_hidden_value(&self) -> bool {
@@ -94,7 +99,8 @@ impl Outline {
     }
 }
 
-/// Returns the lines that have anything but etcd's options, without those and without credentials.
+/// Returns the lines that have anything but etcd's options, without those. Each line is redacted by itself, so that the lines of
+/// an edit equal those of the whole file.
 pub(super) fn lines(text: &str, knowledge: &Knowledge) -> Vec<String> {
     static OPTION: LazyLock<Regex> = LazyLock::new(|| {
         let value = r#"(?:"[^"]*"|'[^']*'|[^\s"'])*"#;
@@ -118,7 +124,7 @@ pub(super) fn lines(text: &str, knowledge: &Knowledge) -> Vec<String> {
         let words: Vec<&str> = rest.split_whitespace().filter(|word| *word != "\\").collect();
         let outlined = words.join(" ");
         let has_only_options = rest != line && matches!(outlined.as_str(), "-" | "Environment=");
-        (!outlined.is_empty() && !has_only_options).then_some(outlined)
+        (!outlined.is_empty() && !has_only_options).then(|| redact(&outlined))
     };
     without_credentials(text).lines().filter_map(outline).collect()
 }

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::MemberBaseline;
+use crate::facts::redaction::redact;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -20,6 +21,10 @@ pub(super) struct Unaccepted {
 pub(super) struct OptionValues {
     pub accepted: Option<String>,
     pub found: Option<String>,
+}
+
+pub(super) fn redact_lines(lines: &mut BTreeSet<String>) {
+    *lines = lines.iter().map(|line| redact(line)).collect();
 }
 
 impl Unaccepted {
@@ -43,6 +48,11 @@ impl Unaccepted {
             changes.removed_lines = &accepted - &now;
         }
         changes
+    }
+
+    pub fn redact(&mut self) {
+        redact_lines(&mut self.added_lines);
+        redact_lines(&mut self.removed_lines);
     }
 
     pub fn is_empty(&self) -> bool {

@@ -7,8 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::member::options_of;
 use super::outline;
-use super::unaccepted::Unaccepted;
+use super::unaccepted::{Unaccepted, redact_lines};
 use crate::facts::inventory::MemberFacts;
+use crate::facts::redaction::redact;
 use crate::facts::settings::{FileEdit, SettingsChange};
 use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Knowledge;
@@ -121,6 +122,12 @@ impl Written {
         self.removed_lines.retain(|line| !changes.removed_lines.contains(line));
     }
 
+    pub fn redact(&mut self) {
+        self.inherited.redact();
+        redact_lines(&mut self.added_lines);
+        redact_lines(&mut self.removed_lines);
+    }
+
     pub fn edits_files(&self) -> bool {
         !self.options.is_empty()
             || !self.binaries.is_empty()
@@ -130,7 +137,7 @@ impl Written {
 
     /// `image` is the one that the member has now.
     pub fn adds_line(&self, path: &str, line: &str, image: Option<&str>) -> bool {
-        let names_new_image = !self.binaries.is_empty() && image.is_some_and(|image| line.contains(image));
+        let names_new_image = !self.binaries.is_empty() && image.is_some_and(|image| mentions(line, image));
         self.added_lines.contains(line) || names_new_image || self.is_part_of_move(path, line)
     }
 
@@ -142,6 +149,11 @@ impl Written {
         let is_own_drop_in = |directory: &String| {
             crate::site::moves::drop_in_names(directory).iter().any(|name| path.ends_with(name.as_str()))
         };
-        self.directories.iter().any(|directory| line.contains(directory.as_str()) || is_own_drop_in(directory))
+        self.directories.iter().any(|directory| mentions(line, directory) || is_own_drop_in(directory))
     }
+}
+
+/// An unusual name is in an outline only as its digest.
+fn mentions(line: &str, name: &str) -> bool {
+    line.contains(name) || line.contains(&redact(name))
 }

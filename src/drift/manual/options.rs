@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::{Compared, REVERT_OR_ACCEPT, Subject};
 use crate::diff::obsolete::v2_api_option;
 use crate::diff::options::{describe, differs};
-use crate::drift::{Check, Input};
+use crate::drift::{Baseline, Check, Input};
 use crate::erased::CollectMap as _;
 use crate::facts::inventory::{BOOTSTRAP_OPTIONS, MemberFacts, OptionSource};
 use crate::facts::reverts::Reverts;
@@ -13,10 +13,10 @@ use crate::health::{Judged, NotMade};
 use crate::knowledge::{Knowledge, Replacement, Rung};
 use crate::plan::changes::create::compaction;
 use crate::plan::preconditions::checks::retention;
-use crate::plan::preconditions::identity::declared::dropped_options;
+use crate::plan::preconditions::identity::declared::{dropped_options, was_applied};
 use crate::plan::preconditions::preparation::settings::{at_start, is_data_location};
 use crate::settings::revert::{ARCH_OPTION, Reverter};
-use crate::settings::{FEATURE_GATES, gates, live};
+use crate::settings::{FEATURE_GATES, gates, is_as_declared, live};
 use crate::spec::is_reserved_option;
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::{Fix, HIDDEN, Problem, Timestamp, fix, quorate};
@@ -60,6 +60,11 @@ pub(super) fn check(
             pending = find(subject, &next, subject.compare(Some(&next)).ok().as_ref());
         }
         choose_reverts(subject, reverter, &next, running.iter().chain(&pending), reverts);
+        let is_manual = |(name, change): &(&String, &OptionChange)| {
+            change.reference != Reference::Dropped && reverts.options.contains_key(*name)
+        };
+        let undeclared = running.iter().chain(&pending).filter(is_manual).map(|(name, _)| name.clone());
+        reverts.manual_options = undeclared.chain(changed_by_hand(subject, facts, compared.as_ref().ok())).collect();
         // What was edited in a config file since the start shows only against the baseline.
         let is_by_baseline = |change: &OptionChange| matches!(change.reference, Reference::Baseline { .. });
         reverts.leaves_changes |= facts.restart.config_is_newer && !running.values().any(is_by_baseline);
@@ -69,6 +74,19 @@ pub(super) fn check(
     }
     let cluster = subject.input.cluster;
     Ok(running.iter().map(|(name, change)| change.problem(name, cluster, reverts.options.contains_key(name))).collect())
+}
+
+/// Returns the declared options that the member has had as declared, and no longer has. In any other, the spec has changed.
+fn changed_by_hand(subject: &Subject<'_>, facts: &MemberFacts, compared: Option<&Compared>) -> Vec<String> {
+    let Input { cluster, inventory, knowledge, memory, .. } = *subject.input;
+    // The baseline of a fresh checkout has the members as they are now, but their hosts know what was applied last.
+    let baseline = compared.filter(|_| memory.as_left.as_ref().is_some_and(Baseline::follows_a_run));
+    let was_as_declared = |name: &str, declared: &str| match baseline {
+        Some(Compared { then, .. }) => is_as_declared(name, then.options.get(name).map(String::as_str), declared),
+        None => was_applied(cluster, inventory, name),
+    };
+    let changed = cluster.settings.iter().filter(|(name, declared)| differs(facts, name, declared, knowledge));
+    changed.filter(|(name, declared)| was_as_declared(name, declared)).map(|(name, _)| name.clone()).collect()
 }
 
 fn find(subject: &Subject<'_>, facts: &MemberFacts, compared: Option<&Compared>) -> Changes {

@@ -22,8 +22,11 @@ fn advisories(situation: Situation) -> Vec<String> {
 fn an_advisory_applies_only_under_its_condition() {
     let with_auth = |enabled| healthy("3.6.12").every_etcd(|etcd| etcd.auth_enabled = enabled);
     assert!(advisories(with_auth(Some(false))).is_empty());
-    assert_eq!(advisories(with_auth(Some(true))), ["GHSA-xg4h-6gfc-h4m8"]);
-    assert_eq!(advisories(with_auth(None)), ["GHSA-xg4h-6gfc-h4m8 (may apply)"]);
+    assert_eq!(advisories(with_auth(Some(true))), ["GHSA-xg4h-6gfc-h4m8", "empty-range-end-permissions"]);
+    assert_eq!(
+        advisories(with_auth(None)),
+        ["GHSA-xg4h-6gfc-h4m8 (may apply)", "empty-range-end-permissions (may apply)"]
+    );
 
     let with_tls = with_auth(Some(false)).option("m3", "listen-client-urls", "https://10.0.0.13:2379");
     let with_list = with_tls.option("m3", "client-crl-file", "/etc/etcd/crl");

@@ -78,3 +78,18 @@ fn what_members_share_is_printed_once() {
     assert!(text.contains("m1, m2, m3: version-as-declared"), "{text}");
     assert_eq!(text.matches("declared  3.6.18").count(), 1, "{text}");
 }
+
+#[test]
+fn a_baseline_with_plain_values_is_read_without_them_and_has_to_be_rewritten() {
+    let mut stored = serde_json::to_value(scenario(healthy("3.5.37")).memory.as_left).unwrap();
+    let line = "Environment=ETCDCTL_USER=root:hunter2";
+    stored["members"]["m1"]["outline"] = serde_json::json!({ "/etc/systemd/system/etcd.service": [line] });
+    stored["written"] = serde_json::json!({ "m1": { "added_lines": [line] } });
+    stored["unaccepted"] = serde_json::json!({ "m1": { "removed_lines": [line] } });
+    stored["healthy"] = serde_json::json!({ "m1": { "option": { "admin": "root:hunter2" } } });
+    let baseline = Baseline::parse(stored.to_string().as_bytes());
+    let rewritten = serde_json::to_string(&baseline).unwrap();
+    assert!(baseline.needs_rewrite && !baseline.was_damaged);
+    assert!(!rewritten.contains("hunter2") && rewritten.contains("ETCDCTL_USER=(sha256:"), "{rewritten}");
+    assert!(!Baseline::parse(rewritten.as_bytes()).needs_rewrite);
+}

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::{Driver, StopSignal, stop_requested};
 use crate::clock::millis;
+use crate::execute::effects::membership::peer_urls;
 use crate::execute::effects::stale_voters;
 use crate::execute::interfaces::error::ExecuteError;
 use crate::journal::{Ending, Entry};
@@ -30,6 +31,9 @@ impl Driver<'_> {
             return Ok(ending);
         }
         self.end_timer(&ending).await;
+        if matches!(ending, Ending::Failed { .. }) && self.link.lost_lock.is_none() {
+            peer_urls::revert_unused(&self.performer, &mut self.observer).await;
+        }
         if matches!(ending, Ending::Succeeded | Ending::Held { .. }) && stop.borrow().is_none() {
             tokio::select! {
                 biased;

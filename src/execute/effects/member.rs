@@ -8,6 +8,7 @@ use futures_util::future::OptionFuture;
 
 use crate::erased::join_all;
 use crate::execute::effects::pending::PendingResponses;
+use crate::execute::effects::restart_timer::StopGuard;
 use crate::execute::effects::{Performer, done, failed, restart_timer, settings, skipped, stale_voters};
 use crate::execute::gates::observer::Observer;
 use crate::execute::gates::{GateObservation, QUORUM_LAG, is_healthy, runs_older};
@@ -257,8 +258,8 @@ pub(in crate::execute) async fn stop_member(
         disarm_scripts_of_all(performer).await?;
     }
     let sends_turn = performer.sent_after_stop(action).is_some();
-    if !sends_turn {
-        restart_timer::arm_for_turn(performer, action, None).await?;
+    if !sends_turn && let StopGuard::Refused(refused) = restart_timer::arm_for_turn(performer, action, None).await? {
+        return Ok(refused);
     }
     if let Some(refused) = observer.confirm_readiness(&step.before).await {
         return Ok(refused);
@@ -270,7 +271,14 @@ pub(in crate::execute) async fn stop_member(
         // The host may have all of the turn even if its first response is lost.
         performer.sent_turn = Some(SentTurn::default());
         let turn = performer.turn_request(action, (timeout, room), observer)?;
-        performer.sent_turn = restart_timer::arm_for_turn(performer, action, Some(&turn)).await?;
+        match restart_timer::arm_for_turn(performer, action, Some(&turn)).await? {
+            StopGuard::Cleared(sent) => performer.sent_turn = sent,
+            StopGuard::Refused(refused) => {
+                performer.sent_turn = None;
+                performer.stopped_at.remove(&action.member);
+                return Ok(refused);
+            }
+        }
     }
     let stopped = match OptionFuture::from(performer.sent_turn.as_mut().map(SentTurn::stopped)).await.flatten() {
         Some(stopped) => stopped,

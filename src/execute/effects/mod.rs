@@ -289,7 +289,14 @@ impl<'a> Performer<'a> {
                 self.world.backups.install(self.run, action).await.map(|()| done(Detail::Nothing))
             }
             ClusterOp::UninstallMember { member } => {
-                self.host_work()?.uninstall(&self.turn(step, member)).await.map(|()| done(Detail::Nothing))
+                let has_writes = self.host_work()?.uninstall(&self.turn(step, member)).await?;
+                self.notice(match has_writes {
+                    true => {
+                        format!("the data of {member} may have writes that no backup has, so it stays, unencrypted")
+                    }
+                    false => format!("the data of {member} had taken no writes, and is deleted"),
+                });
+                Ok(done(Detail::Nothing))
             }
             ClusterOp::CreateMember(action) => self.create(action).await,
             ClusterOp::StartTogether { members, corrected } => self.start_together(members, corrected, observer).await,

@@ -5,22 +5,31 @@ use crate::execute::gates::observer::Observer;
 use crate::execute::interfaces::environment::MemberHandle;
 use crate::execute::interfaces::error::ExecuteError;
 use crate::host::HostError;
+use crate::journal::EffectResult;
 use crate::plan::model::{Action, MemberAction, Step};
 use crate::runtime::restart_timer::{TIMER_DELAY, TimerOrder, TimerRequest, TimerState};
 use crate::runtime::{Digest, MemberNow, RuntimeError};
 use crate::runtime::{SentTurn, TurnRequest};
 use crate::units::MemberName;
-use crate::units::{Hinted, Sha256, Span};
+use crate::units::{Hinted, Problem, Sha256, Span, fix};
 use futures_util::future::join_all;
+
+/// Whether a member's stop may go ahead.
+pub(super) enum StopGuard {
+    /// It has its timer, or needs none. Its host may also have got the whole turn.
+    Cleared(Option<SentTurn>),
+    /// The member stays as it is.
+    Refused(EffectResult),
+}
 
 /// Arms the timer for the stop with which a member's turn begins. If there is one, the host also gets `turn`.
 pub(super) async fn arm_for_turn(
     performer: &Performer<'_>,
     action: &MemberAction,
     turn: Option<&TurnRequest<'_>>,
-) -> Result<Option<SentTurn>, ExecuteError> {
+) -> Result<StopGuard, ExecuteError> {
     if !performer.plan.has_timer_for(action) {
-        return Ok(None);
+        return Ok(StopGuard::Cleared(None));
     }
     let member = performer.world.member(&action.member)?;
     let new = action.binary.new_sha256;
@@ -31,15 +40,27 @@ pub(super) async fn arm_for_turn(
         None => vec![new],
     };
     let on_disk = member.facts.and_then(|facts| facts.binary.sha256);
+    // Such a member cannot restart as it is, so its turn is a repair.
     if action.from != action.to && on_disk.is_some_and(|digest| !binaries.contains(&digest)) {
         warn_of_no_timer(
             performer,
             action,
             "its binary was replaced already, and does not fit its present options".into(),
         );
-        return Ok(None);
+        return Ok(StopGuard::Cleared(None));
     }
-    arm(performer, action, binaries, turn).await
+    let why = match arm(performer, action, binaries, turn).await? {
+        Ok(sent) => return Ok(StopGuard::Cleared(sent)),
+        Err(why) => why,
+    };
+    if performer.plan.may_stop_without_timer(&action.member) {
+        warn_of_no_timer(performer, action, why);
+        return Ok(StopGuard::Cleared(None));
+    }
+    let reason =
+        format!("{} was not stopped, because its restart timer cannot be armed: {}", action.member, why.observed);
+    let fix = fix!("remove that obstacle. Without the timer, the member would stay down if the run were interrupted");
+    Ok(StopGuard::Refused(EffectResult::refusal(reason, [why.fixes, vec![fix]].concat())))
 }
 
 /// Arms the timer for the stop of a rollback. If that of the turn is still armed, it already leads back to the member as it was.
@@ -47,7 +68,11 @@ pub(super) async fn arm_for_rollback(performer: &Performer<'_>, action: &MemberA
     if performer.world.member(&action.member)?.host.has_timer() || !performer.plan.has_timer_for(action) {
         return Ok(());
     }
-    arm(performer, action, vec![action.binary.new_sha256], None).await.map(drop)
+    // A full disk or a quota must not keep a member from its rollback.
+    if let Err(why) = arm(performer, action, vec![action.binary.new_sha256], None).await? {
+        warn_of_no_timer(performer, action, why);
+    }
+    Ok(())
 }
 
 /// Makes the member's present files the ones that its timer returns to.
@@ -69,12 +94,13 @@ pub(super) async fn disarm(performer: &Performer<'_>, action: &MemberAction) -> 
     }
 }
 
+/// The inner error is why the host or Kubernetes does not allow a timer.
 async fn arm(
     performer: &Performer<'_>,
     action: &MemberAction,
     binaries: Vec<Sha256>,
     turn: Option<&TurnRequest<'_>>,
-) -> Result<Option<SentTurn>, ExecuteError> {
+) -> Result<Result<Option<SentTurn>, Problem>, ExecuteError> {
     let new_dir = performer.plan.move_of(&action.member).map(|planned| planned.record.to.as_str());
     let request = TimerRequest { member: &action.member, run: performer.run, binaries, new_dir };
     let runtime = &performer.world.member(&action.member)?.runtime;
@@ -83,16 +109,14 @@ async fn arm(
         None => runtime.arm_timer(&request).await.map(|()| None),
     };
     match armed {
-        // A full disk or a quota must not keep a member from its repair.
         Err(error @ (RuntimeError::Refused { .. } | RuntimeError::Host(HostError::Kubernetes { .. }))) => {
-            warn_of_no_timer(performer, action, error.problem());
-            Ok(None)
+            Ok(Err(error.problem()))
         }
-        armed => Ok(armed?),
+        armed => Ok(Ok(armed?)),
     }
 }
 
-fn warn_of_no_timer(performer: &Performer<'_>, action: &MemberAction, why: crate::units::Problem) {
+fn warn_of_no_timer(performer: &Performer<'_>, action: &MemberAction, why: Problem) {
     let member = &action.member;
     performer
         .notice(why.context(format!("{member} has no restart timer, so it stays down if this run is interrupted now")));

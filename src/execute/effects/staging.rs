@@ -180,8 +180,8 @@ impl Performer<'_> {
                 ),
                 PreflightOutcome::NotRunnable { code, said } => (
                     format!("{name}: the staged binary does not run on its host (status {code}): {said}"),
-                    "check whether the binary is for another platform, lacks a library, or is on a file system that \
-                     is mounted noexec",
+                    "check whether the binary is for another platform, lacks a library, is on a file system that \
+                     is mounted noexec, or is not trusted by fapolicyd",
                 ),
             };
             errors.push(complaint);

@@ -223,7 +223,8 @@ pub(crate) trait HostWork: Send + Sync {
     /// Returns those of `among` that the database of the member lists as learners.
     async fn stored_learners(&self, turn: &Turn<'_>, among: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError>;
     /// Deletes what was installed for a member of a copy.
-    async fn uninstall(&self, turn: &Turn<'_>) -> Result<(), ExecuteError>;
+    /// Returns whether its data stays, because it has taken writes.
+    async fn uninstall(&self, turn: &Turn<'_>) -> Result<bool, ExecuteError>;
     async fn update_kubeadm(&self, changes: &[KubeadmChange]) -> Performed;
     /// Returns why the step must not go on now.
     async fn find_objection(

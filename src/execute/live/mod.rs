@@ -263,14 +263,13 @@ impl HostWork for World {
         Ok(member.client.read_sparse_snapshot(fetch, read).await?)
     }
 
-    async fn uninstall(&self, turn: &Turn<'_>) -> Result<(), ExecuteError> {
+    async fn uninstall(&self, turn: &Turn<'_>) -> Result<bool, ExecuteError> {
         let member = self.member(turn.member)?;
         let installation = MemberInstallation::on(&member.host, &self.cluster, turn.member);
         if let Some(facts) = &member.facts {
             installation.remove_container(facts).await?;
         }
-        let copy = self.backup_scope.record.as_ref().ok_or(ExecuteError::NoCluster)?;
-        Ok(installation.remove_copy(&member.site, copy.identity, turn.run).await?)
+        Ok(installation.remove_copy(&member.site, turn.run).await?)
     }
 
     async fn update_kubeadm(&self, changes: &[KubeadmChange]) -> Performed {

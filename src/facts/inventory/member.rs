@@ -75,6 +75,12 @@ pub struct NextStart {
 }
 
 impl MemberFacts {
+    /// The values that are stored anyway, and so are no secret in any of the member's files.
+    pub(crate) fn public_values(&self) -> impl Iterator<Item = &str> {
+        let of_container = self.container.iter().flat_map(|container| container.name.iter().chain([&container.image]));
+        self.options.iter().map(|option| &option.value).chain(of_container).map(String::as_str)
+    }
+
     /// Whether its etcd is a file on the host, and not part of an image.
     pub(crate) fn has_binary_on_host(&self) -> bool {
         self.container.is_none()

@@ -8,7 +8,6 @@ use crate::facts::profile::Profile;
 use crate::facts::reverts::Reverts;
 use crate::knowledge::{OsError, Stall};
 use crate::pki::Certificate;
-use crate::pki::PrivateKey;
 use crate::units::{Bytes, MemberName, Span};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -96,8 +95,8 @@ pub(crate) struct PeerIdentity {
     /// The path on the host.
     pub certificate: String,
     pub chain: Vec<Certificate>,
-    /// `None` if it cannot be read.
-    pub key: Option<PrivateKey>,
+    /// The path of its key on the host.
+    pub key: String,
 }
 
 /// What a member's next start depends on, and could not be tried.
@@ -105,7 +104,7 @@ pub(crate) struct PeerIdentity {
 pub(crate) enum Untried {
     #[strum(to_string = "the host has no setpriv, runuser or GNU chroot to try the files as the member's account")]
     Access,
-    #[strum(to_string = "{path} cannot be read, or is a kind of key that quorate cannot compare")]
+    #[strum(to_string = "{path} cannot be read, or its public half cannot be derived")]
     Key { path: String },
     #[strum(to_string = "no handshake with the peer port of {peer} shows whether it accepts the certificate")]
     PeerTrust { peer: MemberName },

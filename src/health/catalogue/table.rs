@@ -149,12 +149,12 @@ catalogue! {
          store plain backups, set encrypt = false instead.";
     RestorePossible: "restore-possible", drift Warning Undeclared,
         "The newest backup is sound, and its restore would not be refused. What only empty hosts need is advice without `include_keys`. \
-         With `encrypt_to`, missing keys of Kubernetes or a missing token are a finding until `include_keys` is set either way.",
+         With a `backup` block, missing keys, files or tokens are a finding until `include_keys` is set either way.",
         "An obstacle to a restore is otherwise found on the day on which the cluster is gone.",
         "Remove the obstacle that the finding names.";
     BackupRecent: "backup-recent", drift Warning Undeclared, doctor Advice,
         "The latest backup is no older than `backup` in the `drift` block allows, or else than three intervals of the \
-         schedule on which backups were taken.",
+         schedule on which backups were taken. A cluster with a `backup` block has one.",
         "If the cluster is lost, so is everything written since that backup.",
         ["Run ", quorate!("backup"), ", and find out why the scheduled backup did not run."];
     LogCurrent: "log-current", drift Warning Undeclared,
@@ -340,6 +340,10 @@ catalogue! {
         "A StatefulSet has its own update strategy, a pod for each member, and the image and options that they run.",
         "A sync by Helm, Argo CD or Flux may have undone a run. A new pod would then start with the old image or options.",
         "Correct the values or the manifest that the StatefulSet comes from.";
+    GatewayUser: "gateway-user", doctor Warning,
+        "With authentication and client-cert-auth, no user has the common name of a member's certificate.",
+        "On a release with the flaw gateway-acts-as-server, any client with a trusted certificate can act as that user.",
+        "Delete the user, or give the member a certificate with another common name.";
     NodesSpread: "nodes-spread", doctor Advice,
         "The pods of a StatefulSet are spread, so that the cluster keeps its quorum without any one node.",
         "One failed node would stop all writes.",
@@ -697,7 +701,7 @@ catalogue! {
         ["Declare the newest running release. To return to an older one, use ", quorate!("rollback"),
          ", or restore a backup with ", quorate!("restore", "BACKUP"), "."];
     NotReserved: "not-reserved", plan Decision,
-        "No other member has a reservation from `prepare-stop -reserve`.",
+        "No other member has a reservation from `prepare-stop`.",
         "The reserved member may go down at any moment, although it still looks healthy.",
         ["Wait until the reservation ends, or end it with ", quorate!("prepare-stop", "-release", "NAME"), "."];
     NotVetoed: "not-vetoed", plan Refusal,
@@ -1023,6 +1027,10 @@ catalogue! {
         "A client port serves both HTTP and HTTPS only on etcd 3.4.25, 3.5.8 or later.",
         "Earlier releases often start without plain gRPC there. The move to TLS and tls = \"optional\" need such a port.",
         "Upgrade in one apply, and change TLS in the next.";
+    MemberHasMoved: "member-has-moved", plan Refusal,
+        "A member gets a new address only once it has left the old one, and has brought its current data.",
+        "A copy of a member has the same ID. With older data it exits at its start, and the cluster has lost the original.",
+        "Stop the member at the old address and copy its data again, or replace it.";
     HostsMoved: "hosts-moved", plan Refusal,
         "A cluster has quorum while its members' addresses change.",
         "The addresses are in the member list, which only a quorum can change.",
@@ -1235,7 +1243,8 @@ catalogue! {
         "If one of them is wrong, the member does not come back.",
         "Remove the cause that the decision names.";
     ClientsLockedOut: "clients-locked-out", plan Decision,
-        "The new release rejects a kind of client that clusters like this one often have.",
+        "The run makes the members reject a kind of client that this cluster may have: by a new release, by required TLS or by \
+         authentication.",
         "The health gates pass while a client is locked out.",
         "Update the clients that the decision describes first.";
     KnownClientLockedOut: "known-client-locked-out", plan Decision,
@@ -1260,7 +1269,8 @@ catalogue! {
         "A sync during the run would undo it halfway, and replace pods without any gate.",
         "Pause the sync for the run.";
     NoRestartTimer: "no-restart-timer", plan Decision,
-        "Kubernetes does not admit the holder pod, with which a member that is stopped for its turn comes back by itself.",
+        "Kubernetes does not admit the holder pod, with which a member that is stopped for its turn comes back by itself. \
+         In `accept`, it also lets a run stop a member whose host cannot arm its timer.",
         "If the run is interrupted, that member stays down until the command is repeated.",
         "Remove the obstacle that the decision names: a missing permission, a policy or a quota.";
     ContextUnpinned: "context-unpinned", plan Decision,
@@ -1275,6 +1285,11 @@ catalogue! {
         "A member's configuration has changed since it started, and this run would activate that.",
         "The edit is in no plan, and may remove a protection such as client-cert-auth.",
         ["Revert the edit or, if it is intended, run ", quorate!("restart"), " first."];
+    ManualChange: "manual-change", plan Decision,
+        "The run restarts a member in order to revert a change that was made by hand.",
+        "The change may be an emergency fix, and the outage would then return.",
+        ["To keep an option, declare its value in `settings`. To keep any other change, run ",
+         quorate!("apply", "-refresh-only"), "."];
     EndpointsReplaced: "endpoints-replaced", plan Decision,
         "No client URL that the cluster has now is left after the run.",
         "Clients lose the cluster, and with it their leases and locks, unless they find it through DNS or a load \

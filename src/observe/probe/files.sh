@@ -56,6 +56,22 @@ find_credential() { # PATH
         }')
 }
 
+print_private_key() { # FILE
+    read_file "$1" | sed -n '/-----BEGIN .*PRIVATE KEY-----/,/-----END .*PRIVATE KEY-----/p'
+}
+
+# A key is compared with its certificate by its public half. A member's key leaves the host only if that has no openssl to derive
+# it, and the key of kubeadm's CA never does. Otherwise the lines around a key show whether it is whole and unencrypted.
+report_key() { # FILE
+    if words=$(print_private_key "$1" | openssl pkey -pubout -passin pass: 2>/dev/null); then
+        emit_text public-key "$words"
+    elif [ "${1##*/}" = ca.key ] || command -v openssl >/dev/null 2>&1; then
+        print_private_key "$1" | grep -aE -e '^(-----(BEGIN|END) [A-Z ]*-----|Proc-Type: 4,ENCRYPTED)[[:space:]]*$' | encode private-key
+    else
+        print_private_key "$1" | encode private-key
+    fi
+}
+
 report_file() {
     emit "$1" "$2"
     find_credential "$2"
@@ -71,7 +87,7 @@ report_file() {
         return 0
     fi
     case $1 in
-        key) read_file "$2" | sed -n '/-----BEGIN .*PRIVATE KEY-----/,/-----END .*PRIVATE KEY-----/p' | encode private-key ;;
+        key) report_key "$2" ;;
         cert)
             emit changed "$(stat -c %Z "$2" 2>/dev/null) $(stat -L -c %Z "$2" 2>/dev/null)"
             read_file "$2" | sed -n '/-----BEGIN CERTIFICATE-----/,/-----END CERTIFICATE-----/p' | encode content

@@ -67,7 +67,26 @@ report_paths() {
     done | report_mounts
 }
 
+# Reports what a run would miss on this host. An observation writes nothing, so it goes by the free blocks and inodes.
+report_support_for_runs() {
+    [ "$own_uid" = 0 ] || return 0
+    nearest /run/quorate
+    case $(stat -f -c '%f %d %c' -- "$near" 2>/dev/null) in
+        '0 '* | *' 0 '[1-9]*) emit profile lacks run-space ;;
+        *) [ -w "$near" ] || emit profile lacks run-space ;;
+    esac
+    can_destroy_sockets || emit profile lacks socket-reset
+}
+
+can_destroy_sockets() {
+    command -v ss >/dev/null 2>&1 || return
+    IFS= read -r line 2>/dev/null </proc/sys/kernel/osrelease
+    { cat "/boot/config-$line" || cat "/lib/modules/$line/config" || gzip -dc /proc/config.gz; } 2>/dev/null |
+        grep -qx CONFIG_INET_DIAG_DESTROY=y
+}
+
 report_profile() {
+    [ "$mode" = look ] || report_support_for_runs
     # A plan needs it only to explain why a member is down.
     [ -n "$brief" ] || [ -z "$running" ] || return 0
     report_paths

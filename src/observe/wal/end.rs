@@ -28,7 +28,7 @@ pub(crate) async fn log_ends(
 }
 
 /// The newest file is enough, because each one begins with the member's identity and its raft state.
-async fn log_end(host: &Host, data: &DataDirFacts) -> Option<LogEnd> {
+pub(crate) async fn log_end(host: &Host, data: &DataDirFacts) -> Option<LogEnd> {
     read_end(host, &data.wal_dir.clone().unwrap_or_else(|| format!("{}/member/wal", data.path))).await
 }
 

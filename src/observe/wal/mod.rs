@@ -7,7 +7,7 @@ pub(crate) mod format;
 
 use std::collections::BTreeMap;
 
-pub(crate) use self::end::{log_ends, read_aside, read_end, read_owner, read_tail};
+pub(crate) use self::end::{log_end, log_ends, read_aside, read_end, read_owner, read_tail};
 use self::format::{Scan, ScanProgress};
 use crate::erased::{CollectMap as _, Order as _, join_all};
 use crate::facts::inventory::{MemberView, Observed, Unobserved, V2Entries};

@@ -47,7 +47,9 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
     data_swap::check(input.inventory)?;
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
-    if !health::all_authorized(&survey, &mut findings) {
+    // A member that does not let quorate in must not keep the others from giving a backup.
+    let has_source = source(&survey).is_some_and(|member| member.etcd().is_some_and(|etcd| etcd.denied.is_none()));
+    if !has_source && !health::all_authorized(&survey, &mut findings) {
         return Err(findings.refusals);
     }
     check_test_restore_auth(input.cluster, &survey, &mut findings);

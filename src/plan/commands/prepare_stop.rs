@@ -1,18 +1,21 @@
 //! Decides whether something other than Quorate may stop a member now.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::facts::holds::{Hold, Reservation};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::base::transition::Transition;
 use crate::plan::commands::unattended::Owed;
-use crate::plan::model::{Gate, Refusal, StopConditions};
-use crate::plan::preconditions::checks::{health, quorum, restart, safe_start};
+use crate::plan::model::{Gate, Note, Refusal, StopConditions, accept_options};
+use crate::plan::preconditions::checks::{health, hosts, options, quorum, restart, safe_start};
 use crate::plan::preconditions::data_swap;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::rolling;
 use crate::plan::steps::upgrade::{CAUGHT_UP_ENTRIES, StepInputs};
-use crate::units::{MemberName, Problem, fix, quorate};
+use crate::spec::model::{Cluster, SettingsPolicy};
+use crate::units::{Invocation, MemberName, Problem, RuleId, fix, quorate};
 
 /// Refuses while another member may be about to stop, or may still be out of service.
 pub(crate) fn check_turn(name: &MemberName, holds: &[Hold], owed: &[Owed]) -> Result<(), Vec<Refusal>> {
@@ -40,7 +43,11 @@ pub(crate) fn check_turn(name: &MemberName, holds: &[Hold], owed: &[Owed]) -> Re
 
 /// Returns the gates to check right before the stop. The members may run different versions, because the other tool may be in the
 /// middle of an upgrade.
-pub(crate) fn decide(input: &Input<'_>, name: &MemberName) -> Result<StopConditions, Vec<Refusal>> {
+pub(crate) fn decide(
+    input: &Input<'_>,
+    name: &MemberName,
+    accepted: &BTreeSet<RuleId>,
+) -> Result<StopConditions, Vec<Refusal>> {
     let Input { cluster, knowledge, .. } = *input;
     data_swap::check(input.inventory)?;
     let survey = Survey::from_inventory(input.inventory);
@@ -70,7 +77,9 @@ pub(crate) fn decide(input: &Input<'_>, name: &MemberName) -> Result<StopConditi
     };
     let path = Transition::restart(&etcd.server_version, [name.clone()].into_iter().collect());
     quorum::check(input, &survey, &path, &mut findings);
+    check_next_start(input, &survey, name, &mut findings);
     findings.stop_if_refused()?;
+    require_decided(cluster, name, &findings.warnings, accepted)?;
 
     let inputs = StepInputs::new(input, &survey, &path);
     let mut gates = vec![Gate::AllHealthy { within }, Gate::OneLeader { within }];
@@ -79,4 +88,37 @@ pub(crate) fn decide(input: &Input<'_>, name: &MemberName) -> Result<StopConditi
         gates.push(Gate::CaughtUp { member: other.view.name.clone(), entries: CAUGHT_UP_ENTRIES, within });
     }
     Ok(StopConditions { member: name.clone(), gates, hand_over: rolling::hand_over(&inputs, &etcd.server_version) })
+}
+
+/// Makes the checks of `restart` that show whether the member would start again.
+fn check_next_start(input: &Input<'_>, survey: &Survey<'_>, name: &MemberName, findings: &mut Findings) {
+    // The other tool may have installed another release already, and it starts the member with the files as they are.
+    let Some(version) = survey.member(name).and_then(|member| member.facts()?.binary.version.as_ref()) else { return };
+    let mut cluster = Cluster { settings: BTreeMap::new(), version: version.clone(), ..input.cluster.clone() };
+    cluster.rollout.settings = SettingsPolicy::Keep;
+    let input = Input { cluster: &cluster, ..*input };
+    let path = Transition::restart(version, [name.clone()].into());
+    hosts::check(&input, survey, &path, findings);
+    options::check(&input, &path, &survey.members, findings);
+}
+
+/// Refuses for the decisions that `restart` has too, unless the caller or the spec has accepted them.
+fn require_decided(
+    cluster: &Cluster,
+    name: &MemberName,
+    warnings: &[Note],
+    accepted: &BTreeSet<RuleId>,
+) -> Result<(), Vec<Refusal>> {
+    let is_open = |note: &&Note| {
+        let is_of_stop = note.is(PlanRule::StartUnproved) || note.is(PlanRule::QuorumUnproved);
+        is_of_stop && !accepted.contains(&note.rule) && !cluster.accepts(&note.rule)
+    };
+    let open: Vec<&Note> = warnings.iter().filter(is_open).collect();
+    if open.is_empty() {
+        return Ok(());
+    }
+    let rules = open.iter().map(|note| note.rule.clone()).chain(accepted.iter().cloned()).collect();
+    let command =
+        Invocation::new([vec!["prepare-stop".to_owned()], accept_options(&rules), vec![name.to_string()]].concat());
+    Err(open.into_iter().map(|note| note.undecided(command.clone())).collect())
 }

@@ -3,7 +3,7 @@
 use crate::facts::survey::Survey;
 use crate::plan::base::input::Input;
 use crate::plan::model::{Action, ClusterOp, Kind, Note, Plan, StageSubject};
-use crate::plan::preconditions::checks::restart;
+use crate::plan::preconditions::checks::{manual_changes, restart};
 use crate::plan::preconditions::provenance::add_warnings;
 use crate::plan::rules::PlanRule;
 
@@ -39,6 +39,7 @@ pub(super) fn keep_relevant(plan: &mut Plan, input: &Input<'_>) {
         _ => true,
     });
 
+    add_warnings(plan, manual_changes::decisions(plan, input));
     let skews = input.inventory.clock_skews().into_iter();
     add_warnings(plan, skews.map(|skew| Note::warning(PlanRule::Clocks, skew.to_string())).collect());
 

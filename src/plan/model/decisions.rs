@@ -20,6 +20,20 @@ impl Note {
     pub(crate) fn is_decision(&self) -> bool {
         self.plan_rule().is_some_and(PlanRule::is_decision)
     }
+
+    /// Returns the refusal for this open decision. `command` accepts it.
+    pub(in crate::plan) fn undecided(&self, command: Invocation) -> Refusal {
+        let rule = self.plan_rule().map(|rule| &rule.definition().rule);
+        let mut refusal = self
+            .clone()
+            .expected(rule.map(|rule| rule.why.trim_end_matches('.')).unwrap_or_default())
+            .or_fix(|| rule.map(|rule| (rule.fix)()).unwrap_or_default());
+        refusal.extend_fix(fix!(". If you accept the risk, run ", command));
+        if rule.is_some_and(|rule| rule.standing) {
+            refusal.extend_fix(format!(", or add \"{}\" to `accept` in the cluster block", self.rule));
+        }
+        refusal
+    }
 }
 
 impl Plan {
@@ -34,11 +48,7 @@ impl Plan {
 
     /// Whether the user or the spec has accepted the decisions of this rule.
     pub(crate) fn is_accepted(&self, rule: &RuleId) -> bool {
-        self.request.accepted.contains(rule) || self.is_accepted_by_spec(rule)
-    }
-
-    fn is_accepted_by_spec(&self, rule: &RuleId) -> bool {
-        self.declared.accepted.iter().any(|decision| decision.name() == rule.as_str())
+        self.request.accepted.contains(rule) || self.declared.accepts(rule)
     }
 
     /// Turns the decisions of a rule into warnings of another, where the plan makes them harmless.
@@ -67,19 +77,7 @@ impl Plan {
 
     /// Refuses each open decision. `command` must go ahead with all of them, so that one more command is enough.
     pub(crate) fn require_decided(&self, command: impl Fn() -> Invocation) -> Result<(), Vec<Refusal>> {
-        let refuse = |note: &Note| {
-            let rule = note.plan_rule().map(|rule| &rule.definition().rule);
-            let mut refusal = note
-                .clone()
-                .expected(rule.map(|rule| rule.why.trim_end_matches('.')).unwrap_or_default())
-                .or_fix(|| rule.map(|rule| (rule.fix)()).unwrap_or_default());
-            refusal.extend_fix(fix!(". If you accept the risk, run ", command()));
-            if rule.is_some_and(|rule| rule.standing) {
-                refusal.extend_fix(format!(", or add \"{}\" to `accept` in the cluster block", note.rule));
-            }
-            refusal
-        };
-        let refusals: Vec<Refusal> = self.open_decisions().map(refuse).collect();
+        let refusals: Vec<Refusal> = self.open_decisions().map(|note| note.undecided(command())).collect();
         if refusals.is_empty() { Ok(()) } else { Err(refusals) }
     }
 }

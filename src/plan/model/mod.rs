@@ -416,6 +416,13 @@ impl Plan {
         starts && action.readds().is_none()
     }
 
+    /// Returns whether the member's stop is a repair, which must not depend on a timer, or the user has decided to do without.
+    pub(crate) fn may_stop_without_timer(&self, name: &MemberName) -> bool {
+        let was_serving = self.basis.members.get(name).is_some_and(|was| was.server_version.is_some());
+        let is_repair = self.kind.rolls_back() || self.request.corrects_voters() || self.tolerates_no_space();
+        !was_serving || is_repair || self.is_accepted(&crate::plan::rules::PlanRule::NoRestartTimer.into())
+    }
+
     /// Returns whether a member that is there before the run keeps its data.
     pub(crate) fn keeps(&self, name: &MemberName) -> bool {
         !self.removes(name) && !self.adds(name)

@@ -28,7 +28,9 @@ pub(crate) fn for_restore(doubts: &Doubts, installs_files: bool) -> Vec<Note> {
         DoubtReason::Unencrypted => {
             doubts.used.contains(&Doubt { reason: DoubtReason::Unproved, content: doubt.content.clone() })
         }
-        DoubtReason::Differs | DoubtReason::Unsigned | DoubtReason::DatedInFuture => false,
+        DoubtReason::Differs | DoubtReason::Unsigned | DoubtReason::UnknownRecorder | DoubtReason::DatedInFuture => {
+            false
+        }
     };
     let (undecided, used) = doubts.used.iter().cloned().partition(needs_decision);
     let mut notes = warnings(&Doubts { used, ignored: doubts.ignored.clone() });
@@ -80,6 +82,7 @@ fn describe(reason: DoubtReason, contents: &[String]) -> String {
     match reason {
         DoubtReason::Differs => format!("{names} {is} not the backup that the state has recorded under that ID"),
         DoubtReason::Unsigned => format!("{names} {is} not signed by a key in signed_by"),
+        DoubtReason::UnknownRecorder => format!("{names} has blocks that no recorder with this state has written"),
         DoubtReason::DatedInFuture => format!("{names} {is} dated in the future"),
         DoubtReason::Unproved => {
             format!("without signed_by or a digest in the state, nothing proves who wrote {names}")

@@ -26,7 +26,6 @@ pub(crate) struct Provenance {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum SandboxGap {
     Unavailable,
-    OldLandlock,
     /// The release cannot listen on Unix sockets.
     NeedsLoopback,
     /// A clone needs a root directory of its own.
@@ -34,23 +33,12 @@ pub(crate) enum SandboxGap {
 }
 
 impl SandboxGap {
-    /// Whether the program could read the user's files, and with them the keys to every host.
-    pub fn exposes_files(self) -> bool {
-        match self {
-            Self::Unavailable | Self::NoMounts => true,
-            Self::OldLandlock | Self::NeedsLoopback => false,
-        }
-    }
-
     fn describe(self) -> &'static str {
         match self {
             Self::Unavailable => {
                 "with your files and network, because neither namespaces nor the Landlock of Linux 6.2 are available"
             }
-            Self::OldLandlock => {
-                "with access to its Unix sockets, because namespaces are not available and this kernel's Landlock does \
-                 not cover them"
-            }
+
             Self::NeedsLoopback => "with access to its network, because that version cannot listen on Unix sockets",
             Self::NoMounts => "with your files, because the clone cannot get a root directory of its own",
         }
@@ -85,9 +73,9 @@ impl Provenance {
             let violation = findings.rule(PlanRule::HostPrograms);
             if cluster.requires_sandbox {
                 violation.refuse(Problem::observed(text).expected("the spec sets require_sandbox = true"));
-            } else if gap.exposes_files() && !cluster.allows_no_sandbox {
+            } else if !cluster.allows_no_sandbox {
                 violation.refuse(
-                    Problem::observed(text).expected("a program from a host must not get the keys to all other hosts"),
+                    Problem::observed(text).expected("a program from a host must not reach your files or services"),
                 );
             } else {
                 violation.warn(text);

@@ -42,6 +42,7 @@ pub(in crate::plan) fn run_preflight_checks(
     findings: &mut Findings,
 ) {
     hosts::check(input, survey, path, findings);
+    hosts::check_lockable(input.cluster, survey, findings);
     disk_space::check(input, survey, path, release_size, findings);
     options::check(input, path, &survey.members, findings);
     quota::check_lowered(input, survey, path, findings);

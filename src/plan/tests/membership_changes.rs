@@ -400,8 +400,8 @@ fn a_new_member_gets_the_files_of_a_packaged_one() {
 #[test]
 fn files_that_cannot_be_copied_fall_back_to_the_template() {
     for (situation, why) in [
-        (packaged().facts("m1", |facts| facts.files.truncate(2)), "does not read it"),
-        (packaged().facts("m1", |facts| facts.files[2].text.push_str("# http://u:p@proxy\n")), "a secret"),
+        (packaged().facts("m1", |facts| facts.files.truncate(2)), "may be a secret"),
+        (packaged().facts("m1", |facts| facts.files[2].text.push_str("HTTP_PROXY=http://u:p@proxy\n")), "a secret"),
         (packaged().facts("m1", |facts| facts.started_by_other = true), "through a script"),
         (packaged().option("m1", "discovery-srv", "example.com"), "sets discovery-srv"),
     ] {

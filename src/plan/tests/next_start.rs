@@ -4,8 +4,9 @@ use super::apply::refusals;
 use super::builders::*;
 use crate::drift::tests::scenario;
 use crate::drift::{Check, Severity};
-use crate::facts::inventory::{NextStart, PeerIdentity};
+use crate::facts::inventory::{NextStart, PeerIdentity, Untried};
 use crate::plan::commands::decision::Decision as _;
+use crate::plan::commands::prepare_stop;
 use crate::plan::model::{ClusterOp, Operation};
 use crate::plan::rules::PlanRule;
 
@@ -93,4 +94,29 @@ fn stored_learners_are_repaired_only_before_the_first_member_gets_3_6() {
     assert!(!repairs(healthy("3.5.37").to("3.6.18").runs("m3", "3.6.18")));
     assert!(!repairs(healthy("3.5.33").to("3.5.37")));
     assert!(!repairs(healthy("3.6.18").to("3.7.5")));
+}
+
+#[test]
+fn an_argument_that_no_release_has_stops_a_restart_and_another_tool() {
+    let mistyped = healthy("3.6.18").by(&["3.6.18"]).started_with("--max-txn-opps=256").every_facts(|facts| {
+        facts.next_start = Some(NextStart { args: facts.args.clone(), options: facts.options.clone() });
+        facts.args.retain(|argument| !argument.contains("opps"));
+        facts.options.retain(|option| option.name != "max-txn-opps");
+    });
+    assert_eq!(critical_checks(&mistyped), [Check::OptionsAtNextStart]);
+    let name = "m2".parse().unwrap();
+    let refusals = mistyped.with_input(|input| prepare_stop::decide(input, &name, &Default::default())).unwrap_err();
+    assert!(refusals.iter().all(|refusal| refusal.is(PlanRule::OptionRemoved)), "{refusals:?}");
+}
+
+#[test]
+fn another_tool_needs_the_decisions_of_a_restart() {
+    let untried = healthy("3.6.18").host("m2", |host| host.vitals.untried.push(Untried::Access));
+    let decide = |member: &str, accepted: &[PlanRule]| {
+        let accepted = accepted.iter().map(|rule| (*rule).into()).collect();
+        untried.with_input(|input| prepare_stop::decide(input, &member.parse().unwrap(), &accepted))
+    };
+    assert!(decide("m2", &[]).unwrap_err()[0].is(PlanRule::StartUnproved));
+    assert!(decide("m2", &[PlanRule::StartUnproved]).is_ok());
+    assert!(decide("m1", &[]).is_ok());
 }

@@ -187,7 +187,7 @@ fn a_hold_keeps_back_the_members_that_it_covers() {
     let file = || vec![Hold::PauseFile { member: name("m2"), reason: String::new() }];
     assert_eq!(Case { holds: file(), ..Case::healthy() }.due(), "reboot m3");
     assert_eq!(Case { obstacles_of_m2: vec![BootObstacle::ShutdownPending], ..Case::healthy() }.due(), "reboot m3");
-    let reservation = Reservation { member: name("m1"), who: String::new(), until: NOW + DAY };
+    let reservation = Reservation { member: name("m1"), who: String::new(), until: NOW + DAY, process: None };
     assert_eq!(Case { holds: vec![Hold::Reservation(reservation)], ..Case::healthy() }.due(), "");
     let paused_damage = Case { holds: file(), ..Case::down("m2", FaultKind::Damaged) };
     assert_eq!((paused_damage.due().as_str(), paused_damage.agenda().hindrances.len()), ("", 1));

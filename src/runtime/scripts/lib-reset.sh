@@ -18,7 +18,7 @@ begin_resets() { # PID
 
 reset_until_exit() {
     read_process "$pid" || return
-    first_started=$started closed_at='' polls=0
+    first_started=$started closed_ports=' ' polls=0
     while kill -0 $$ && read_process "$pid" && [ "$started" = "$first_started" ]; do
         if has_database_open "$pid"; then reset_closed_ports; else reset_accepted "$addresses"; fi
         # A kubelet may take many seconds to send the signal.
@@ -27,16 +27,19 @@ reset_until_exit() {
     done
 }
 
-# Requests get half a second to finish after etcd has closed a listener.
+# Requests get half a second to finish after etcd has closed their listener. It closes one after another, so $closed_ports has
+# ADDRESS=TIME for each.
 reset_closed_ports() {
     listening=$(in_network ss -Htln) || return
-    closed=
-    for address in $addresses; do
-        case $listening in *" $address "*) ;; *) closed="$closed $address" ;; esac
-    done
-    [ -n "$closed" ] || return 0
     now
-    [ "$((now - ${closed_at:=$now}))" -lt 50 ] || reset_accepted "$closed"
+    drained=
+    for address in $addresses; do
+        case $listening in *" $address "*) continue ;; esac
+        case $closed_ports in *" $address="*) ;; *) closed_ports="$closed_ports$address=$now " ;; esac
+        closed_at=${closed_ports#*" $address="}
+        [ "$((now - ${closed_at%% *}))" -lt 50 ] || drained="$drained $address"
+    done
+    reset_accepted "$drained"
 }
 
 reset_accepted() { # ADDRESSES

@@ -37,8 +37,10 @@ impl Executor<'_> {
             let report = |error: &dyn Hinted| {
                 events(Event::notice(error.problem().context("cannot remove the restore's leftover files")));
             };
-            if let Err(error) = packed_set::forget(&restore.packed_dir) {
-                report(&error);
+            for dir in [&restore.packed_dir, &self.state.restores_dir(&self.cluster.name)?] {
+                if let Err(error) = packed_set::forget(dir) {
+                    report(&error);
+                }
             }
             if let Err(error) = self.end_restores(backup) {
                 report(&error);

@@ -1,11 +1,13 @@
 //! Executes a plan over open connections.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use tokio::sync::Notify;
 
 use crate::artifact::Release;
 use crate::erased::CollectMap as _;
+use crate::erased::join_all;
 use crate::etcd::{Client, Endpoint};
 use crate::execute::event::Event;
 use crate::execute::interfaces::availability::Quiet;
@@ -28,6 +30,7 @@ use crate::session::stored::{BackupStore, ClusterHistory, records, require_signi
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::Cluster;
 use crate::state::{Run, State, StateLock};
+use crate::units::Hinted as _;
 use crate::units::{Invocation, MemberName, Problem, Timestamp, fix, quorate};
 
 /// A finished run.
@@ -51,6 +54,23 @@ impl Ran {
         self.ending =
             Ending::failure(None, reason, None, vec![fix!("run ", quorate!("status"), ", which names the cure")]);
     }
+}
+
+/// Returns the members that should serve and do not respond, each with the reason.
+async fn stopped_members(world: &World, plan: &Plan) -> Vec<(MemberName, String)> {
+    const TRIES: u32 = 3;
+    const PAUSE: Duration = Duration::from_secs(1);
+    let should_serve = |name: &MemberName| plan.leaves_running(name) && plan.declared.present_member(name).is_some();
+    let each = world.members.iter().filter(|(name, _)| should_serve(name)).map(async |(name, member)| {
+        for _ in 1..TRIES {
+            member.client.version().await.err()?;
+            tokio::time::sleep(PAUSE).await;
+        }
+        Some((name.clone(), member.client.version().await.err()?.problem().observed))
+    });
+    let stopped: Vec<_> = join_all(each).await.into_iter().flatten().collect();
+    // If the controller's link is lost, the members are unknown and not stopped.
+    if world.locks.are_lost() { Vec::new() } else { stopped }
 }
 
 /// Catches the plans that no prompt has seen: a saved one, a later stage, or one of a fleet.
@@ -88,7 +108,10 @@ impl<'a> Executor<'a> {
         require_decided(plan)?;
         absent_secrets::check(self.cluster, plan).map_err(SessionError::Refused)?;
         let lock = self.lock.ok_or(SessionError::NotLocked)?;
-        if !live.locks.missing.is_empty() {
+        // A backup changes no host, and would also be taken if that one were off.
+        if plan.kind.only_reads() {
+            live.locks.missing.iter().for_each(|problem| events(Event::notice(problem.clone())));
+        } else if !live.locks.missing.is_empty() {
             return Err(SessionError::HostsNotLocked(Problem::merge(&live.locks.missing)));
         }
         live.require_not_overtaken().await?;
@@ -132,7 +155,7 @@ impl<'a> Executor<'a> {
                 execute(plan, &world, &run, &controller(), stop, &on_event),
             )
             .await?;
-        let silent = silent.into_inner();
+        let mut silent = silent.into_inner();
         // Whatever follows would only add its own errors to the one cause.
         if ending != Ending::Succeeded && live.locks.held.are_lost() {
             return Ok(Ran { run, ending, silent });
@@ -143,6 +166,10 @@ impl<'a> Executor<'a> {
         }
         if plan.kind.changes_setup() && matches!(ending, Ending::Succeeded | Ending::Held { .. }) {
             Box::pin(self.renew_setup(live, observed.as_ref(), events)).await;
+        }
+        // The records have taken some seconds since the run's own last check.
+        if ending == Ending::Succeeded && plan.steps().any(|step| step.action.disrupts().is_some()) {
+            silent.extend(stopped_members(&world, plan).await);
         }
         Box::pin(self.observer.connector().finish_run(live, ending == Ending::Succeeded, events)).await?;
         Ok(Ran { run, ending, silent })

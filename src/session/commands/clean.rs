@@ -194,13 +194,14 @@ fn controller_leftovers(
     history: &ClusterHistory<'_>,
     may_be_restoring: bool,
 ) -> Result<Vec<FoundLeftover>, SessionError> {
-    let scratch = history.state.scratch_dir()?;
+    let scratch = history.state.lasting_scratch_dir()?;
     let mut dirs = vec![scratch];
     if !may_be_restoring {
         dirs.push(history.state.restores_dir(&history.cluster.name)?);
     }
     let entries = dirs.iter().filter_map(|dir| fs::read_dir(dir).ok()).flatten().flatten();
-    let entries = entries.map(|entry| (entry.path(), "scratch"));
+    let entries =
+        entries.map(|entry| (entry.path(), "scratch")).filter(|(path, _)| !crate::state::is_scratch_in_use(path));
     let incomplete =
         backup::Repository::of(&history.cluster.backup).orphans().into_iter().map(|path| (path, "half of a backup"));
     let found = entries.chain(incomplete).map(|(path, kind)| FoundLeftover {

@@ -45,6 +45,9 @@ pub(crate) async fn run_doctor(
     after.inventory.listed_elsewhere.clone_from(&before.listed_elsewhere);
     let window = started.elapsed();
     let clocks = clocks(&live).await;
+    if crate::facts::survey::Survey::from_inventory(&after.inventory).is_authentication_on() {
+        crate::observe::auth::look_up(observer.cluster, &mut after).await;
+    }
     // These load the members, so they follow the sample.
     match observer.drift.compare_hashes {
         Toggle::On => after.compare_hashes(&observer.modules.knowledge).await,

@@ -82,7 +82,7 @@ pub(super) fn status_with(observer: &Observer<'_>, inventory: &Inventory, revise
     );
     // A user who cannot read the state can still check the cluster.
     status.under_way = run_under_way(observer.state).unwrap_or_default().or_else(|| run_on_hosts(inventory));
-    status.holds.extend(observer.history.stored_holds().unwrap_or_default());
+    status.holds.extend(observer.history.current_holds(inventory).unwrap_or_default());
     status
 }
 

@@ -1,5 +1,6 @@
 //! Finds, locks and observes the other clusters of the spec that have a member on a host that is to be rebooted.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
@@ -58,7 +59,7 @@ pub(super) async fn open_neighbors(
                 Some(Err(why)) => Err(why.clone()),
                 _ if let Some(objection) = objection => Err(objection),
                 _ if !is_serving => Err("it is not serving".to_owned()),
-                _ => stop_conditions(&planner_of_other, &mut other, member).await.map_err(reason),
+                _ => stop_conditions(&planner_of_other, &mut other, member, &BTreeSet::new()).await.map_err(reason),
             };
             observed.push(ObservedNeighbor {
                 beside: (*beside).clone(),

@@ -39,7 +39,9 @@ use crate::session::planning::restore_outlook::restore_source;
 use crate::session::planning::{Planned, Planner, check_ca_of_new_members};
 use crate::session::stored::{BackupStore, ClusterHistory};
 use crate::spec::model::{Cluster, Verify};
+use crate::state::{State, StateError};
 use crate::units::{ClusterName, Revision, Timestamp};
+use std::path::PathBuf;
 
 /// More than an identity record has, because keys have come and gone between the two.
 const COMPARED_KEYS: usize = 256;
@@ -193,7 +195,7 @@ async fn plan_opened(
     };
     let fitted = backup::fit_quota(opened, quota, &scratch).await;
     let (opened, shrunk) = fitted.map_err(SessionError::NotRestorable)?;
-    let packed_dir = state.restores_dir(&cluster.name)?;
+    let packed_dir = packed_dir(state, cluster)?;
 
     let highest_revision = highest_known_revision(store, live.is_store_down());
     let holds = Holds::read(&opened, &live).await;
@@ -393,7 +395,7 @@ async fn decide_restore(
     rebuild: Option<&Rebuild>,
     events: Events<'_>,
 ) -> Result<Plan, SessionError> {
-    let dir = planner.history.state.restores_dir(&planner.cluster.name).ok();
+    let dir = packed_dir(planner.history.state, planner.cluster).ok();
     let packed = |run: &str| dir.as_ref().is_some_and(|dir| packed_set::load(dir, run).is_ok_and(|set| set.is_some()));
     let plan = planner
         .decide(live, events, |input, gathered| {
@@ -489,4 +491,13 @@ impl Holds {
         let (had_leases, has_authentication) = SnapshotDb::read(&snapshot.path, read).await.unwrap_or_default();
         Self { has_leases: had_leases || has_leases(live).await, has_authentication }
     }
+}
+
+/// Returns where the data directories of a v2 backup wait for their hosts. Those of an encrypted one do not outlast the process, so
+/// an interrupted restore starts over.
+fn packed_dir(state: &State, cluster: &Cluster) -> Result<PathBuf, StateError> {
+    if cluster.backup.encrypt_to.is_empty() {
+        return state.restores_dir(&cluster.name);
+    }
+    Ok(state.scratch_dir()?.join(format!("packed-{}", cluster.name)))
 }

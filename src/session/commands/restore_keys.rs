@@ -140,11 +140,17 @@ async fn read_revision(
 ) -> Result<Wanted, SessionError> {
     let now = client.linearizable_read().await.map_err(ExecuteError::from)?;
     let cluster_id = client.status().await.map_err(ExecuteError::from)?.cluster_id;
-    let file = SavedKeys::of(&observer.state.scratch_dir()?, cluster_id, revision, filter);
+    let file = SavedKeys::of(
+        &observer.state.lasting_scratch_dir()?,
+        cluster_id,
+        revision,
+        filter,
+        &observer.cluster.backup.encrypt_to,
+    );
     let mut keys = None;
     if revision <= now {
         keys = match read_live(client, filter, revision).await {
-            Err(EtcdError::Compacted { .. }) => file.load()?.map(by_key),
+            Err(EtcdError::Compacted { .. }) => file.load(&observer.store.identities()?)?.map(by_key),
             read => Some(read.map_err(ExecuteError::from)?),
         };
     }

@@ -1,7 +1,9 @@
 //! Finds the newest intact database file on the hosts, for a cluster that has no backup and no member that starts.
 
+use std::fs::File;
 use std::path::PathBuf;
 
+use crate::backup::KeptFile;
 use crate::execute::ExecuteError;
 use crate::execute::event::Event;
 use crate::facts::survey::{Survey, SurveyedMember};
@@ -47,8 +49,10 @@ async fn copy_newest_database(
         return Err(refusal(Problem::observed(observed).fix(see_status)));
     }
     // The copy outlives this process, so that an interrupted restore can finish. A successful one removes it.
-    let dir = observer.state.restores_dir(&observer.cluster.name)?;
-    crate::state::make_private_dir(&dir)?;
+    let lasting_dir = observer.state.restores_dir(&observer.cluster.name)?;
+    crate::state::make_private_dir(&lasting_dir)?;
+    let is_encrypted = !observer.cluster.backup.encrypt_to.is_empty();
+    let dir = if is_encrypted { observer.state.scratch_dir()? } else { lasting_dir };
     let mut newest = None;
     for member in survey.members.iter().filter(|member| !is_emptied(inventory, member)) {
         let name = &member.view.name;
@@ -73,9 +77,29 @@ async fn copy_newest_database(
         );
         return Err(refusal(Problem::observed("no host has an intact database file").fix(fix)));
     };
-    let path = dir.join(format!("{name}.db"));
+    let path = dir.join(format!("{}-{name}.db", observer.cluster.name));
     copy.persist(&path).map_err(|error| SessionError::Scratch { reason: error.error })?;
+    if is_encrypted {
+        let mut plain = File::open(&path).map_err(|reason| SessionError::Scratch { reason })?;
+        encrypted_copy(observer)?.save(&mut plain)?;
+    }
     Ok(path)
+}
+
+fn encrypted_copy(observer: &Observer<'_>) -> Result<KeptFile, SessionError> {
+    let dir = observer.state.restores_dir(&observer.cluster.name)?;
+    Ok(KeptFile::new(&dir, "from-hosts.db", &observer.cluster.backup.encrypt_to))
+}
+
+/// Decrypts the copy that an interrupted restore has kept, if there is one, and returns its path.
+pub(super) fn decrypt_salvaged(observer: &Observer<'_>) -> Result<Option<PathBuf>, SessionError> {
+    let kept = encrypted_copy(observer)?;
+    if !kept.path().exists() {
+        return Ok(None);
+    }
+    let path = observer.state.scratch_dir()?.join(format!("{}-from-hosts.db", observer.cluster.name));
+    let mut plain = File::create(&path).map_err(|reason| SessionError::Scratch { reason })?;
+    Ok(kept.load(&observer.store.identities()?, &mut plain)?.then_some(path))
 }
 
 /// Whether nothing has shown yet that the member's data is damaged.

@@ -176,7 +176,7 @@ pub(super) async fn open_backup(
     if let Some(id) = parse_replayed_id(backup_ref) {
         // The base says whose timeline it is.
         let log = ChangeLog::of(observer.cluster, &BackupScope::by_name(&observer.cluster.name))
-            .trusting(observer.store.trust());
+            .trusting(observer.store.trust_in_log());
         return replay(&observer.store, &log, |log| log.route_from(id.base, Target::Revision(id.revision)), events)
             .await;
     }
@@ -187,6 +187,10 @@ pub(super) async fn open_backup(
         let is_elsewhere = backup.path != policy.dir.join(backup_ref);
         (is_elsewhere && (backup.path.exists() || StoreLocation::is_url(&backup.path))).then(|| backup.path.clone())
     });
+    let recorded = match recorded {
+        None => super::salvage::decrypt_salvaged(observer)?,
+        found => found,
+    };
     if let Some(path) = recorded {
         let opened = open_at(&observer.store, &path, events).await?;
         // A nightly job may have overwritten a snapshot file.

@@ -148,6 +148,6 @@ impl Observer<'_> {
     }
 
     fn snapshot_dir(&self) -> PathBuf {
-        self.state.scratch_dir().unwrap_or_else(|_| std::env::temp_dir())
+        self.state.lasting_scratch_dir().unwrap_or_else(|_| std::env::temp_dir())
     }
 }

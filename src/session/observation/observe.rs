@@ -197,6 +197,7 @@ impl Observer<'_> {
         }
         observation.inventory.addresses = baseline.addresses();
         self.look_up_addresses(&mut observation.inventory, &hosts).await;
+        Box::pin(self.look_up_moved_data(&mut observation, &hosts)).await;
         // The handshakes take three round trips, so they run beside the other lookups.
         let before_lookups = observation.inventory.clone();
         let (trials, ()) = tokio::join!(Box::pin(super::peer_trials::run(&before_lookups, &hosts)), async {
@@ -237,6 +238,23 @@ impl Observer<'_> {
         });
         for (name, on_host) in join_all(each).await {
             inventory.addresses.entry(name).or_default().on_host = on_host;
+        }
+    }
+
+    async fn look_up_moved_data(&self, observation: &mut Observation, hosts: &Hosts) {
+        let locator = Locator { cluster: self.cluster, inventory: &observation.inventory };
+        let survey = Survey::from_inventory(&observation.inventory);
+        let leader = survey.serving_in_cluster().find(|(_, etcd)| etcd.leader == Some(etcd.member_id));
+        let Some(leader) = leader.and_then(|(view, _)| observation.clients.get(&view.name)) else { return };
+        let absent = survey.members.iter().filter(|member| member.etcd().is_none_or(|etcd| etcd.leader.is_none()));
+        let each = absent.filter(|member| locator.moved(member).is_some()).map(async |member| {
+            let name = member.view.name.clone();
+            let host = hosts.get(&name)?.as_ref().ok()?;
+            let facts = member.facts().filter(|facts| facts.data_dir.has_member)?;
+            Some((name, addresses::moved_data(host, facts, locator.entry(member)?.id, leader).await?))
+        });
+        for (name, data) in join_all(each).await.into_iter().flatten() {
+            observation.inventory.addresses.entry(name).or_default().moved_data = Some(data);
         }
     }
 
@@ -325,7 +343,7 @@ impl Observer<'_> {
     /// problem appears when it is used.
     fn local_disks(&self) -> Vec<PlaceHere> {
         let policy = &self.cluster.backup;
-        let scratch = self.state.scratch_dir().ok();
+        let scratch = self.state.lasting_scratch_dir().ok();
         let mut disks = Vec::new();
         if policy.store().is_none() {
             disks.extend(local_disk(Holds::Backups, &policy.dir));

@@ -4,6 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::sync::OnceCell;
+
 use crate::erased::join_all;
 use crate::etcd::Dialer;
 use crate::etcd::accepts;
@@ -17,6 +19,7 @@ use crate::health::member_list;
 use crate::host::Host;
 use crate::observe::proxy;
 use crate::pki::to_pem;
+use crate::runtime::read_key;
 use crate::session::observation::connect::Hosts;
 use crate::units::MemberName;
 
@@ -36,6 +39,12 @@ struct Peer<'a> {
 }
 
 impl Peer<'_> {
+    /// Whether it may reject a certificate that its CA has signed.
+    fn has_further_conditions(&self) -> bool {
+        let options = ["peer-cert-allowed-cn", "peer-cert-allowed-hostname", "peer-crl-file"];
+        self.member.facts().is_none_or(|facts| options.iter().any(|name| facts.option(name).is_some()))
+    }
+
     /// While URLs change, the member list may have one that the process does not serve. The check of the links covers that.
     fn serves_tls(&self) -> bool {
         let listens = |facts: &MemberFacts| {
@@ -101,8 +110,10 @@ async fn try_peers(member: &SurveyedMember<'_>, peers: &[Peer<'_>], hosts: &Host
         .collect();
     let diverted: Vec<&str> =
         peers.iter().map(|peer| peer.url).filter(|url| !has_own_network && proxies.divert(url)).collect();
+    let key = OnceCell::new();
+    let dialing = |identity| DialingMember { member, host, identity, key: &key };
     let (trusted, reached) = tokio::join!(
-        join_all(with_tls.iter().map(|(peer, identity)| is_trusted(host, identity, peer, hosts))),
+        join_all(with_tls.iter().map(|(peer, identity)| is_trusted(dialing(identity), peer, hosts))),
         join_all(diverted.iter().map(|url| proxy::reaches(host, proxies.proxy_for(url), url))),
     );
 
@@ -126,17 +137,29 @@ async fn try_peers(member: &SurveyedMember<'_>, peers: &[Peer<'_>], hosts: &Host
     Some(trials)
 }
 
-/// Returns whether the peer's process accepts the certificate. A handshake proves that. Its CA file is the next best evidence,
-/// if that has not changed since the process started.
-async fn is_trusted(from: &Host, identity: &PeerIdentity, peer: &Peer<'_>, hosts: &Hosts) -> Option<bool> {
+struct DialingMember<'a> {
+    member: &'a SurveyedMember<'a>,
+    host: &'a Host,
+    identity: &'a PeerIdentity,
+    /// Its private key, which is read from the host only if a handshake needs it.
+    key: &'a OnceCell<Option<String>>,
+}
+
+/// Returns whether the peer's process accepts the certificate. Its CA file shows that, if it has not changed since the process
+/// started and nothing else decides. Otherwise it takes a handshake.
+async fn is_trusted(from: DialingMember<'_>, peer: &Peer<'_>, hosts: &Hosts) -> Option<bool> {
+    let DialingMember { member, host, identity, key } = from;
     let vitals = peer.member.host().map(|host| &host.vitals).filter(|vitals| vitals.has_loaded_peer_authorities);
     let by_file = vitals.map(|vitals| vitals.peer_authorities.iter().any(|ca| ca.anchors(&identity.chain)));
+    let mut certificates = member.facts().into_iter().flat_map(|facts| &facts.certificates);
+    let is_server_only = certificates.any(|own| own.path == identity.certificate && own.server_only);
     // A firewall usually keeps the controller from the peer port, and each attempt would wait for its timeout.
-    if from.dials_directly() && by_file == Some(true) {
+    if by_file == Some(true) && (host.dials_directly() || !(is_server_only || peer.has_further_conditions())) {
         return by_file;
     }
-    let by_handshake = match (&identity.key, dialer(from, peer, hosts)) {
-        (Some(key), Some(dial)) => accepts(&dial, (&to_pem(&identity.chain), key.pem())).await,
+    let key = key.get_or_init(async || read_key(host, &identity.key).await.ok()).await;
+    let by_handshake = match (key, dialer(host, peer, hosts)) {
+        (Some(key), Some(dial)) => accepts(&dial, (&to_pem(&identity.chain), key)).await,
         _ => None,
     };
     by_handshake.or(by_file)

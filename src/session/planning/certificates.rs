@@ -11,11 +11,12 @@ use crate::execute::{ExecuteError, sign};
 use crate::facts::kubeadm::KubeadmPaths;
 use crate::facts::tls_files::{Side, TlsFile};
 use crate::observe::{Purpose, as_reached, tls_files};
+use crate::pki::KeyFacts;
 use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, SigningRequest, Usage, to_pem};
 use crate::plan::changes::certificates::{self, in_block};
 use crate::plan::model::Plan;
 use crate::plan::preconditions::absent_secrets;
-use crate::runtime::{read_certificate_files, read_certificates, read_key};
+use crate::runtime::{inspect_key, read_certificate_files, read_certificates, read_key};
 use crate::session::base::{Events, SessionError};
 use crate::session::observation::{Hosts, Live, Observer, clock_of};
 use crate::spec::model::{Certificates, Cluster, DeclaredCa, Member, Pem, Toggle};
@@ -28,7 +29,7 @@ pub(in crate::session) async fn observe_certificates(
     replace: &[MemberName],
 ) -> Result<Option<Observed>, SessionError> {
     let Some(policy) = &cluster.certificates else { return Ok(None) };
-    let authorities = authorities(cluster, policy, &live.hosts).await?;
+    let authorities = read_authorities(cluster, policy, &live.hosts, CaUse::Observation).await?;
     let kept = cluster.members.iter().filter(|member| !replace.contains(&member.name));
     let mut files = BTreeMap::new();
     for (name, observed) in
@@ -49,14 +50,31 @@ pub(in crate::session) async fn observe_certificates(
     Ok(Some(Observed { policy: policy.clone(), authorities, files, kubeadm, client, now: clock_of(&live.hosts).now() }))
 }
 
+/// Why a CA is read. Only signing takes its key off a host.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum CaUse {
+    Observation,
+    Signing,
+}
+
+/// Returns the CAs with their keys, for signing.
 pub(in crate::session) async fn authorities(
     cluster: &Cluster,
     policy: &Certificates,
     hosts: &Hosts,
 ) -> Result<Authorities, SessionError> {
-    let client = authority(cluster, Side::Client, &policy.client_ca(), policy.validity, hosts).await?;
+    read_authorities(cluster, policy, hosts, CaUse::Signing).await
+}
+
+async fn read_authorities(
+    cluster: &Cluster,
+    policy: &Certificates,
+    hosts: &Hosts,
+    ca_use: CaUse,
+) -> Result<Authorities, SessionError> {
+    let client = authority(cluster, Side::Client, &policy.client_ca(), policy.validity, hosts, ca_use).await?;
     let peer = match &policy.peer {
-        Some(declared) => Some(authority(cluster, Side::Peer, declared, policy.validity, hosts).await?),
+        Some(declared) => Some(authority(cluster, Side::Peer, declared, policy.validity, hosts, ca_use).await?),
         None => None,
     };
     Ok(Authorities { client, peer })
@@ -68,6 +86,7 @@ async fn authority(
     declared: &DeclaredCa,
     validity: Age,
     hosts: &Hosts,
+    ca_use: CaUse,
 ) -> Result<Authority, SessionError> {
     let ca_cert = read_pem(cluster, &declared.ca_cert, PemKind::Certificate, hosts).await?;
     let mut trust = Vec::new();
@@ -80,12 +99,28 @@ async fn authority(
     let authority = match &declared.ca_key {
         Pem::SignCommand(words) => Authority::with_command(&ca_cert, words.clone(), &trust, validity, now),
         Pem::Absent(absent) => Authority::without_key((&ca_cert, absent), &trust, validity, now),
+        Pem::OnHost(path) if ca_use == CaUse::Observation => Authority::with_key_on_host(
+            (&ca_cert, inspect_first_key(cluster, path, hosts).await?),
+            &trust,
+            validity,
+            now,
+        ),
         key => Authority::new((&ca_cert, &read_pem(cluster, key, PemKind::Key, hosts).await?), &trust, validity, now),
     };
     let mut authority = authority.map_err(|error| unusable_ca(in_block(side, &error.to_string())))?;
     authority.clock = clock;
     authority.key_type = cluster.certificates.as_ref().map(|policy| policy.key_type).unwrap_or_default();
     Ok(authority)
+}
+
+async fn inspect_first_key(cluster: &Cluster, path: &str, hosts: &Hosts) -> Result<KeyFacts, SessionError> {
+    for member in cluster.members.iter().chain(&cluster.absent) {
+        let Some(Ok(host)) = hosts.get(&member.name) else { continue };
+        if let Some(key) = inspect_key(host, path).await.map_err(ExecuteError::from)? {
+            return Ok(key);
+        }
+    }
+    Err(unusable_ca(format!("no reachable host has a readable PEM file at {path}")))
 }
 
 /// Returns the text from the spec, or from the first host that has the file.
@@ -230,7 +265,7 @@ pub(crate) async fn issue_client(
     let authority = if [&ca.ca_cert, &ca.ca_key].iter().any(|pem| matches!(pem, Pem::OnHost(_))) {
         let live = observer.observe(Toggle::Off).await?;
         observer.require_identity(&live, crate::plan::preconditions::identity::Intent::Preserve)?;
-        let authority = authority(observer.cluster, Side::Client, &ca, validity, &live.hosts).await;
+        let authority = authority(observer.cluster, Side::Client, &ca, validity, &live.hosts, CaUse::Signing).await;
         live.close().await;
         authority?
     } else {
@@ -239,7 +274,7 @@ pub(crate) async fn issue_client(
             hosts = observer.connect_without_locks(observer.cluster).await;
             Box::pin(observer.observe_again(Purpose::Check, observer.cluster, &hosts)).await;
         }
-        authority(observer.cluster, Side::Client, &ca, validity, &hosts).await?
+        authority(observer.cluster, Side::Client, &ca, validity, &hosts, CaUse::Signing).await?
     };
     let request = |name| SigningRequest::new(name, None, Usage::Client, &[], authority.key_type).map_err(unusable_ca);
     let request = match subject {
@@ -302,7 +337,7 @@ async fn observe_files(
     Ok(Some(files))
 }
 
-/// Returns `None` unless kubeadm has set up the member. Its `ca.key` is read only to compare it with `declared`.
+/// Returns `None` unless kubeadm has set up the member. Its `ca.key` is compared with `declared` on the host.
 async fn observe_kubeadm(
     live: &Live,
     name: &MemberName,
@@ -315,8 +350,7 @@ async fn observe_kubeadm(
     let clients = clients.filter(|(_, chain)| !chain.is_empty()).collect();
     let mut has_other_key = false;
     if let Some(authority) = declared {
-        let key = read_key(host, &paths.ca_key).await?;
-        has_other_key = !key.is_empty() && !authority.has_key(&key);
+        has_other_key = inspect_key(host, &paths.ca_key).await?.is_some_and(|key| authority.is_other_key(key));
     }
     Ok(Some(KubeadmFiles { paths, has_other_key, clients }))
 }

@@ -63,8 +63,14 @@ pub(in crate::session) fn with_store(of_state: Memory, store: &BackupStore<'_>, 
     };
     let log = match log {
         Ok(log) if store.change_log().ends_unsigned(&log.catalog) => {
-            let problem = Problem::observed("the change log is not signed by a key in signed_by");
-            Err(problem.fix("restart the recorder with such a key"))
+            Err(match store.cluster.backup_signers.is_empty() {
+                true => {
+                    Problem::observed("the end of the change log was not written by a recorder that the state knows")
+                        .fix("find out who writes to the store. If that is your recorder, give it this state")
+                }
+                false => Problem::observed("the change log is not signed by a key in signed_by")
+                    .fix("restart the recorder with such a key"),
+            })
         }
         other => other,
     };
@@ -72,7 +78,10 @@ pub(in crate::session) fn with_store(of_state: Memory, store: &BackupStore<'_>, 
     let newest_backup = newest_backup.map_err(|error| error.observed);
     let (log_until, log_damage) = match log {
         Err(error) => (Some(Err(error.observed)), None),
-        Ok(log) if log.catalog.is_empty() => (None, None),
+        Ok(log) if log.catalog.is_empty() => {
+            let has_started = store.change_log().has_recent_recorder(Timestamp::now());
+            (has_started.then(|| Err("a recorder has started, but the change log has no base".to_owned())), None)
+        }
         Ok(log) => {
             let until = log.until().ok_or_else(|| LogError::NoLog.to_string());
             (Some(until), Some(log.damage(Timestamp::now())))

@@ -20,7 +20,7 @@ pub(in crate::session) async fn observe_holds(
     live: &Live,
 ) -> Result<Vec<Hold>, SessionError> {
     let inventory = &live.observation.inventory;
-    let mut holds = history.stored_holds()?;
+    let mut holds = history.current_holds(inventory)?;
     holds.extend(inventory.pause_files());
     let lookups = inventory.members.iter().filter_map(|view| {
         let host = live.hosts.get(&view.name)?.as_ref().ok()?;
@@ -60,7 +60,7 @@ pub(super) fn add_pending_work(observer: &Observer<'_>, plan: &mut Plan, live: &
     if plan.is_empty() && observer.cluster.hooks.is_empty() {
         return;
     }
-    let holds = observer.history.stored_holds().unwrap_or_default();
+    let holds = observer.history.current_holds(&live.observation.inventory).unwrap_or_default();
     let owed = observer.history.owed().unwrap_or_default().unwrap_or_default();
     pending_work::add(plan, &observer.plain_input(&live.observation.inventory), &holds, &owed);
 }

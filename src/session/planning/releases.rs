@@ -57,7 +57,7 @@ pub async fn get(
             && release.checked == Verification::Image
             && let Some(gap) = sandbox_gap(observer, &release.version).await
         {
-            let upstream = if gap.exposes_files() { upstream_archive(observer, &release).await? } else { None };
+            let upstream = upstream_archive(observer, &release).await?;
             match upstream {
                 Some(archive) => live.archives.push(archive),
                 None => provenance.exposed.extend([(release.version.clone(), gap)]),
@@ -89,7 +89,7 @@ async fn sandbox_gap(observer: &Observer<'_>, version: &Version) -> Option<Sandb
     match Sandbox::best().await {
         Sandbox::Unavailable => Some(SandboxGap::Unavailable),
         _ if !has_sockets => Some(SandboxGap::NeedsLoopback),
-        Sandbox::Landlock { is_complete: false, .. } => Some(SandboxGap::OldLandlock),
+
         Sandbox::Namespaces { .. } | Sandbox::Landlock { .. } => None,
     }
 }

@@ -185,7 +185,7 @@ impl ClusterHistory<'_> {
     }
 
     fn save_baseline(&self, before: &Baseline, next: &Baseline) {
-        if before != next
+        if (before != next || before.needs_rewrite)
             && let Ok(text) = serde_json::to_vec(next)
         {
             self.state.save_baseline(&self.cluster.name, &text);

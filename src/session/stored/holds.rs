@@ -1,7 +1,9 @@
 //! Reads, sets and clears the pauses and reservations that postpone maintenance.
 
 use super::parts::ClusterHistory;
-use crate::facts::holds::{Hold, Pause, Reservation};
+use crate::facts::holds::{Hold, Pause, Reservation, ReservedProcess};
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::Survey;
 use crate::session::base::{SessionError, controller};
 use crate::state::MaintenanceRecord;
 use crate::units::{MemberName, Span, Timestamp};
@@ -31,10 +33,27 @@ impl ClusterHistory<'_> {
         Ok(self.state.holds(&self.cluster.name)?)
     }
 
+    /// Like [`Self::stored_holds`], without a reservation whose member is back. Under the lock, that one is deleted.
+    pub(in crate::session) fn current_holds(&self, inventory: &Inventory) -> Result<Vec<Hold>, SessionError> {
+        let survey = Survey::from_inventory(inventory);
+        let mut holds = self.stored_holds()?;
+        let before = holds.len();
+        holds.retain(|hold| !matches!(hold, Hold::Reservation(reservation) if reservation.is_fulfilled(&survey)));
+        if holds.len() < before && self.lock.is_some() {
+            self.state.delete_record(&self.cluster.name, MaintenanceRecord::Reservation)?;
+        }
+        Ok(holds)
+    }
+
     /// Requires the lock, under which the caller has found no other reservation.
-    pub(in crate::session) fn reserve(&self, member: &MemberName, duration: Span) -> Result<Reservation, SessionError> {
+    pub(in crate::session) fn reserve(
+        &self,
+        member: &MemberName,
+        duration: Span,
+        process: Option<ReservedProcess>,
+    ) -> Result<Reservation, SessionError> {
         let until = Timestamp::now() + duration.duration();
-        let reservation = Reservation { member: member.clone(), who: controller().who, until };
+        let reservation = Reservation { member: member.clone(), who: controller().who, until, process };
         self.lock.ok_or(SessionError::NotLocked)?.check()?;
         self.state.write_record(&self.cluster.name, MaintenanceRecord::Reservation, &reservation)?;
         Ok(reservation)

@@ -6,6 +6,7 @@ mod holds;
 pub(super) mod origin;
 pub(super) mod parts;
 pub(super) mod past_changes;
+mod recorder_keys;
 pub(super) mod records;
 pub(super) mod rehearsals;
 mod setup;

@@ -190,7 +190,7 @@ impl BackupStore<'_> {
     }
 
     pub(crate) fn change_log(&self) -> ChangeLog {
-        ChangeLog::of(self.cluster, &self.backup_scope()).trusting(self.trust())
+        ChangeLog::of(self.cluster, &self.backup_scope()).trusting(self.trust_in_log())
     }
 }
 

@@ -56,7 +56,8 @@ pub fn read(section: Section, name: Option<ClusterName>, tool: &ToolSettings, cx
     let file = section.file;
     let mut taken = Vec::new();
     let cluster = read_body(&section, name.clone(), tool, &mut taken, cx);
-    let drift = section.block("drift", cx).map(|block| drift::read(file, block, cx)).unwrap_or_default();
+    let mut drift = section.block("drift", cx).map(|block| drift::read(file, block, cx)).unwrap_or_default();
+    drift.expects_backups = !section.blocks("backup").is_empty();
     let placement = placement(&section, cx);
     DecodedCluster { cluster, taken, drift, placement, name, site: section.site }
 }

@@ -38,6 +38,7 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> DriftPolicy {
     DriftPolicy {
         certificates: age(&section, "certificates", cx).unwrap_or(default.certificates),
         backup: age(&section, "backup", cx),
+        expects_backups: default.expects_backups,
         compare_hashes: compare_hashes.unwrap_or(default.compare_hashes),
         compare_harmlessly: compare_hashes.unwrap_or(default.compare_harmlessly),
         ignore: check_names(&section, "ignore", &cx.names.checks.clone(), cx),

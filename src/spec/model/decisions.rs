@@ -33,6 +33,7 @@ standing_decisions! {
     DataNotDurable: "data-not-durable",
     EndpointsReplaced: "endpoints-replaced",
     InitialClusterOutdated: "initial-cluster-outdated",
+    ManualChange: "manual-change",
     NoRestartTimer: "no-restart-timer",
     OpenToNetwork: "open-to-network",
     QuorumUnproved: "quorum-unproved",
@@ -43,4 +44,11 @@ standing_decisions! {
     UndeclaredEtcd: "undeclared-etcd",
     UndoneByKubeadm: "undone-by-kubeadm",
     UndoneByOwner: "undone-by-owner",
+}
+
+impl super::Cluster {
+    /// Whether the spec accepts the decisions of this rule for good.
+    pub(crate) fn accepts(&self, rule: &crate::units::RuleId) -> bool {
+        self.accepted.iter().any(|decision| decision.name() == rule.as_str())
+    }
 }

@@ -10,8 +10,10 @@ use crate::units::Age;
 pub struct DriftPolicy {
     /// Report certificates that expire within this time. Defaults to 30 days.
     pub certificates: Age,
-    /// The maximum age of the newest backup. If unset, no backup is required.
+    /// The maximum age of the newest backup. If unset, only a schedule limits it.
     pub backup: Option<Age>,
+    /// The cluster has a `backup` block, so its owner counts on having a backup.
+    pub(crate) expects_backups: bool,
     /// Whether each check compares the data of all members by HashKV, which reads the whole database.
     pub compare_hashes: Toggle,
     /// Whether it otherwise compares small databases at each check, and large ones daily by their snapshots.
@@ -41,6 +43,7 @@ impl Default for DriftPolicy {
         Self {
             certificates: Age::from_days(30),
             backup: None,
+            expects_backups: false,
             compare_hashes: Toggle::Off,
             compare_harmlessly: Toggle::On,
             ignore: BTreeSet::new(),

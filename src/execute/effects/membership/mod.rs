@@ -3,7 +3,7 @@
 
 mod join;
 mod leave;
-pub(super) mod peer_urls;
+pub(in crate::execute) mod peer_urls;
 pub(in crate::execute) mod readd;
 mod recover;
 

@@ -5,12 +5,12 @@ use crate::etcd::MemberRequest;
 use crate::execute::effects::{Performer, done};
 use crate::execute::gates::observer::Observer;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
-use crate::facts::inventory::ListedMember;
+use crate::facts::inventory::{EtcdFacts, ListedMember};
 use crate::facts::url_list::are_same;
 use crate::journal::Detail;
-use crate::plan::model::{Action, Gate, MemberAction, PeerUrlChange, Step, TurnOp};
+use crate::plan::model::{Action, Gate, Kind, MemberAction, MembershipChange, PeerUrlChange, Step, TurnOp};
 use crate::runtime::{Digest, MemberNow};
-use crate::units::{MemberId, MemberName};
+use crate::units::{Hinted as _, MemberId, MemberName};
 
 fn task<'t, 'w>(
     performer: &'t Performer<'w>,
@@ -81,6 +81,34 @@ pub(in crate::execute) async fn revert(
         task(performer, step, &action.member, peers).set_urls(change.id, &change.from, &[], observer).await?;
     }
     Ok(())
+}
+
+/// After a failed run, gives each member that has not come up at its new URLs its old entry. It may still run at the old ones.
+pub(in crate::execute) async fn revert_unused(performer: &Performer<'_>, observer: &mut Observer<'_>) {
+    for step in performer.plan.steps().filter(|_| performer.plan.kind == Kind::Urls) {
+        let Some((name, MembershipChange::UpdatePeerUrls { change, is_listening: false })) = step.membership_change()
+        else {
+            continue;
+        };
+        let observation = observer.observation(&[], false).await;
+        let has_new_entry = |etcd: &EtcdFacts| {
+            etcd.members.iter().any(|listed| listed.id == change.id && are_same(&listed.peer_urls, &change.to))
+        };
+        let is_changed = observation.responding().any(|(_, etcd)| has_new_entry(etcd));
+        let has_joined = observation.facts(name).is_some_and(|etcd| etcd.leader.is_some());
+        if !is_changed || has_joined || change.from.is_empty() {
+            continue;
+        }
+        let peers = observation.responding().map(|(peer, _)| peer.clone()).filter(|peer| peer != name).collect();
+        let old = change.from.join(", ");
+        match task(performer, step, name, peers).set_urls(change.id, &change.from, &[], observer).await {
+            Ok(_) => performer.notice(format!("the member list has {name} at {old} again")),
+            Err(error) => {
+                performer
+                    .notice(error.problem().context(format!("the member list cannot be given {old} for {name} again")));
+            }
+        }
+    }
 }
 
 pub(in crate::execute) async fn check_after_restart(

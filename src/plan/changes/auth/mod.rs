@@ -142,7 +142,8 @@ fn steps(input: &Input<'_>, auth: &Auth, live: &AuthFacts, findings: &mut Findin
         Some(AuthChange::Enable) => {
             let text = "once authentication is enabled, clients without a user are cut off. To prepare them first, set enabled = false \
                         in the `auth` block";
-            findings.rule(PlanRule::AuthAsDeclared).warn(text);
+            let rule = if survey.watch_streams() > 0 { PlanRule::ClientsLockedOut } else { PlanRule::AuthAsDeclared };
+            findings.rule(rule).warn(text);
             if checks_certificates(cluster, &survey) {
                 findings.warnings.push(gateway::warning());
             }

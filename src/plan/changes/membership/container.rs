@@ -1,6 +1,7 @@
 //! Copies the unit, script or Compose file of a member in a container, for a new member on another host.
 
 use super::changes::MemberChange;
+use super::copy::storable_copy;
 use super::copy::{MAX_BYTES, Obstacle, adapt_other_lines, changed_options};
 use super::derive::{Model, replace_word};
 use crate::erased::Order as _;
@@ -17,7 +18,7 @@ use crate::settings::{RequiredOptions, rewrite};
 use crate::site::moves::MOUNT_DROP_IN_PREFIX;
 use crate::site::{CopiedFile, CopiedService, CreateSpec};
 use crate::spec::model::{Member, Runtime};
-use crate::units::{Problem, is_secret, without_secrets};
+use crate::units::Problem;
 
 /// The options in which members differ. The others are in the copied files, with the container's paths.
 const OWN_OPTIONS: [&str; 7] = [
@@ -129,13 +130,14 @@ fn copy(
     if new_dir != old_dir && !mentions(new_dir) {
         return Err(fixed("the data directory", &format!("they do not name {old_dir}")));
     }
-    if copies.iter().any(|copy| is_secret(&copy.text) || without_secrets(&copy.text) != copy.text.as_str()) {
-        return Err(Obstacle::Unread);
+    let name = container.name.as_ref().map(|name| if mentions(name) { name.clone() } else { model.substitute(name) });
+    for copy in &mut copies {
+        copy.text = storable_copy(&copy.text, facts, spec).ok_or(Obstacle::Unread)?;
     }
     if copies.iter().map(|copy| copy.text.len()).sum::<usize>() > MAX_BYTES {
         return Err(Obstacle::TooLarge);
     }
-    let name = container.name.as_ref().map(|name| if mentions(name) { name.clone() } else { model.substitute(name) });
+
     let container = Some(ContainerFacts { name, ..container.clone() });
     Ok(CopiedService { from: model.declared.name.clone(), unit: String::new(), files: copies, container })
 }

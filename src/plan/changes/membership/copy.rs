@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::derive::{Model, replace_word};
 use crate::erased::CollectMap as _;
 use crate::facts::inventory::{MemberFacts, OptionSource};
+use crate::facts::redaction::StorableText;
 use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::knowledge::Knowledge;
 use crate::plan::preconditions::preparation::settings::at_start;
@@ -12,7 +13,6 @@ use crate::settings::{self, RequiredOptions};
 use crate::site::moves::MOUNT_DROP_IN_PREFIX;
 use crate::site::{CopiedFile, CopiedService, CreateSpec, member_args};
 use crate::spec::model::Member;
-use crate::units::without_secrets;
 
 const UNIT_DIR: &str = "/etc/systemd/system";
 
@@ -41,7 +41,7 @@ pub enum Obstacle {
     Changed,
     #[error("it sets {0}, which a joining member must not have")]
     Bootstraps(String),
-    #[error("one of them contains a secret or unrelated variables, so quorate does not read it")]
+    #[error("one of them has a value that may be a secret, which a plan cannot store")]
     Unread,
     #[error("they are too large")]
     TooLarge,
@@ -84,20 +84,29 @@ pub fn copy_service(
         };
         Some(CopiedFile { path, text: adapted(file) })
     });
-    let copied = CopiedService {
+    let mut copied = CopiedService {
         from: model.declared.name.clone(),
         unit: adapted(unit),
         files: files.collect(),
         container: None,
     };
-    let texts = || copied.files.iter().map(|file| &file.text).chain([&copied.unit]);
-    if texts().any(|text| without_secrets(text) != text.as_str()) {
-        return Err(Obstacle::Unread);
+    for text in copied.files.iter_mut().map(|file| &mut file.text).chain([&mut copied.unit]) {
+        *text = storable_copy(text, &rewrite.after, spec).ok_or(Obstacle::Unread)?;
     }
-    if texts().map(String::len).sum::<usize>() > MAX_BYTES {
+    if copied.files.iter().map(|file| &file.text).chain([&copied.unit]).map(String::len).sum::<usize>() > MAX_BYTES {
         return Err(Obstacle::TooLarge);
     }
     Ok(copied)
+}
+
+/// Returns a copied file as the plan can store it, or `None` if it needs a value that may be a secret.
+pub(super) fn storable_copy(text: &str, model: &MemberFacts, new: &CreateSpec) -> Option<String> {
+    let of_new = new.advertise_peer_urls.iter().chain(&new.advertise_client_urls).map(String::as_str);
+    let public: Vec<&str> = model.public_values().chain(of_new).chain([new.name.as_str()]).collect();
+    match StorableText::of(text, &public) {
+        StorableText::Complete(text) => Some(text),
+        StorableText::Partial(_) | StorableText::Unusable => None,
+    }
 }
 
 /// Returns the lines of the copied unit and its drop-ins that need something besides etcd on the new host.

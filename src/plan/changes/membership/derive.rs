@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use super::own_words::{Derived, OwnWords};
 use crate::diff::tls;
 use crate::facts::inventory::{Inventory, ListedMember, MemberFacts};
+use crate::facts::redaction::StorableText;
 use crate::facts::settings::SettingsKind;
 use crate::facts::survey::{MemberState, Survey};
 use crate::facts::url_list::with_host;
@@ -15,7 +16,7 @@ use crate::health::missing_parts::has_all_options;
 use crate::knowledge::Knowledge;
 use crate::site::UnitTemplate;
 use crate::spec::model::{Cluster, Member};
-use crate::units::{Version, is_secret};
+use crate::units::Version;
 
 /// The options that a new member gets from its own block, or must not have.
 const NOT_COPIED: [&str; 11] = [
@@ -166,8 +167,10 @@ pub(crate) fn derived_cluster(
 
 /// Returns the member's manifest as the model for that of a new static pod, unless it may contain a secret.
 pub(super) fn manifest_template(facts: &MemberFacts) -> Option<UnitTemplate> {
-    let file = facts.files.iter().find(|file| file.kind == SettingsKind::Manifest && !is_secret(&file.text))?;
-    Some(UnitTemplate { name: file.path.clone(), text: file.text.clone() })
+    let file = facts.files.iter().find(|file| file.kind == SettingsKind::Manifest)?;
+    let public: Vec<&str> = facts.public_values().collect();
+    let StorableText::Complete(text) = StorableText::of(&file.text, &public) else { return None };
+    Some(UnitTemplate { name: file.path.clone(), text })
 }
 
 /// Returns the member's effective options that `version` accepts as flags, wherever they are set.

@@ -7,6 +7,7 @@ use super::copy::{copy_service, dependencies};
 use super::derive::{Model, derived_cluster, flags, manifest_template};
 use super::{Purpose, bootstrap, container, paths, trial};
 use crate::facts::inventory::{HostFacts, MemberFacts, OptionSource};
+use crate::facts::redaction::is_redacted;
 use crate::facts::settings::SettingsChange;
 use crate::facts::survey::Survey;
 use crate::facts::url_list;
@@ -24,7 +25,7 @@ use crate::plan::preconditions::preparation::settings::at_start;
 use crate::plan::rules::PlanRule;
 use crate::site::{Trial, render_unit};
 use crate::spec::model::{Cluster, Member};
-use crate::units::{HIDDEN, MemberName, Problem, Version};
+use crate::units::{MemberName, Problem, Version};
 
 /// A member that joins.
 pub struct Joiner {
@@ -377,7 +378,7 @@ pub fn all_as_flags(facts: &MemberFacts, version: &Version, knowledge: &Knowledg
 
 /// Refuses arguments with a value that was redacted when it was observed.
 fn check_no_secret(change: &MemberChange<'_>, args: &[String], findings: &mut Findings) {
-    if let Some(arg) = args.iter().find(|arg| arg.contains(HIDDEN)) {
+    if let Some(arg) = args.iter().find(|arg| is_redacted(arg)) {
         let seen = format!("it needs {arg}, and quorate does not copy secrets");
         refuse(change, seen, "remove that option, or add the member with etcdctl", findings);
     }

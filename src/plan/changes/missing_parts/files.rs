@@ -3,6 +3,7 @@
 use super::Incomplete;
 use crate::facts::inventory::{Inventory, Observed};
 use crate::facts::missing_parts::MissingPart;
+use crate::facts::redaction::is_redacted;
 use crate::facts::setup::{FileContent, FileRole, MemberSetup};
 use crate::facts::survey::Survey;
 use crate::health::member_list;
@@ -15,7 +16,7 @@ use crate::plan::model::{CreateAction, FileSource};
 use crate::plan::rules::PlanRule;
 use crate::site::CopiedFile;
 use crate::spec::model::{Cluster, Member};
-use crate::units::{Fix, HIDDEN, MemberName, Problem, fix, is_below, quorate};
+use crate::units::{Fix, MemberName, Problem, fix, is_below, quorate};
 
 pub(super) struct Files {
     pub source: FileSource,
@@ -119,7 +120,7 @@ fn derived_files(
     let mut texts = Vec::new();
     for part in incomplete.parts {
         match part {
-            MissingPart::Unit { name: unit } if !action.args.iter().any(|argument| argument.contains(HIDDEN)) => {
+            MissingPart::Unit { name: unit } if !action.args.iter().any(|argument| is_redacted(argument)) => {
                 texts.extend_from_slice(available);
                 texts.push(CopiedFile { path: format!("/etc/systemd/system/{unit}"), text: action.unit_file.clone()? });
             }

@@ -2,6 +2,7 @@
 //!
 //! A plan makes one [`UrlChange`], as a rolling restart whose steps also edit the options and the member list.
 
+mod departure;
 mod edit;
 pub(crate) mod repair;
 pub(crate) mod shared_port;
@@ -60,6 +61,9 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Optio
     let edits = edit::all(input, wanted, &mut findings);
     edit::check_allowed(locator, &edits, &mut findings);
     shared_port::check_edits(stage, input.cluster, &edits, &mut findings);
+    if stage == Some(UrlChange::Addresses) {
+        departure::check(locator, &survey, &mut findings);
+    }
     let pass = Pass::new(input, &survey, edits);
     let moves_down = pass.down.iter().filter(|member| pass.update(member).is_some()).count();
     if !pass.has_quorum && moves_down > 1 {

@@ -43,7 +43,15 @@ pub(super) fn of_change(change: UrlChange, input: &Input<'_>, edits: &[Edit<'_>]
     let locator = input.locator();
     let loses_all =
         change == UrlChange::Addresses && replaces_all_endpoints(locator, edits) && !clients::has_hooks(input);
-    let rule = if loses_all { PlanRule::EndpointsReplaced } else { PlanRule::ClientUrls };
+    let requires_tls = change == UrlChange::Clients && input.cluster.tls() == Some(TlsMode::Required);
+    let rule = if loses_all {
+        PlanRule::EndpointsReplaced
+    } else if requires_tls && Survey::from_inventory(input.inventory).watch_streams() > 0 {
+        // etcd does not report how a client has connected.
+        PlanRule::ClientsLockedOut
+    } else {
+        PlanRule::ClientUrls
+    };
     let mut notes = Vec::from_iter(for_clients(change, locator, edits).map(|text| Note::warning(rule, text)));
     if change == UrlChange::Addresses {
         notes.extend(old_addresses(locator, edits));

@@ -132,9 +132,10 @@ fn gaps(cluster: &Cluster, recorded: &ClusterSetup, is_kubernetes: bool, now: Ti
     prepare(&input, &mut findings);
 
     let mut gaps = Vec::new();
-    let refused = findings.refusals.iter().map(|refusal| &refusal.observed);
-    if let Some(first) = refused.chain(findings.warnings.iter().map(|note| &note.observed)).next() {
-        gaps.push(Problem::observed(format!("after the loss of all hosts, {first}")).about("files").fix(&with_keys));
+    let refused = findings.refusals.first().map(|refusal| (refusal, "files"));
+    if let Some((first, subject)) = refused.or(findings.warnings.first().map(|note| (note, "parts"))) {
+        let observed = format!("after the loss of all hosts, {}", first.observed);
+        gaps.push(Problem::observed(observed).about(subject).fix(&with_keys));
     }
     gaps.extend(missing_files(cluster, recorded));
     // With etcd on hosts of its own, the control plane's keys are out of reach.

@@ -8,6 +8,7 @@ use super::survivor::Survivor;
 use crate::erased::CollectMap as _;
 use crate::facts::inventory::{EtcdFacts, FailureKind};
 use crate::facts::pod::PodTroubleKind;
+use crate::facts::redaction::is_redacted;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
 use crate::health::capacity::DISK_HEADROOM;
@@ -18,7 +19,7 @@ use crate::plan::preconditions::checks::{health, restart, safe_start};
 use crate::plan::preconditions::preparation::settings::at_start;
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Member;
-use crate::units::{Fix, HIDDEN, Problem, fix, listed, quorate};
+use crate::units::{Fix, Problem, fix, listed, quorate};
 
 /// The voters of the cluster that has lost its quorum.
 pub struct Voters {
@@ -260,7 +261,7 @@ pub fn check_can_start(input: &Input<'_>, request: &RecoveryRequest, chosen: &Su
         refuse(PlanRule::SurvivorFound, seen, "make the unit start etcd directly");
     }
     let arguments = chosen.forced_arguments(input.knowledge);
-    if let Some(argument) = arguments.iter().find(|argument| argument.contains(HIDDEN)) {
+    if let Some(argument) = arguments.iter().find(|argument| is_redacted(argument)) {
         let seen = format!("{name} needs {argument}, and quorate does not copy secrets");
         refuse(PlanRule::SurvivorFound, seen, "remove that option for now");
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::facts::inventory::ListedMember;
+use crate::facts::redaction::is_redacted;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::url_list::{self, ADVERTISE_PEER};
 use crate::health::traces;
@@ -23,7 +24,6 @@ use crate::settings::{Rewrite, after_change};
 use crate::site::Trial;
 use crate::spec::model::TlsMode;
 use crate::spec::model::{Cluster, Verify};
-use crate::units::HIDDEN;
 use crate::units::{MemberName, Problem, is_below};
 
 /// Returns the actions that create the absent members.
@@ -151,7 +151,7 @@ fn trial(input: &Input<'_>, member: &SurveyedMember<'_>) -> Option<Trial> {
     let mut arguments = instead_of_config_file(facts, version, knowledge);
     arguments.push("--force-new-cluster=true".to_owned());
     let trial = Existing { facts, version, arch: &host.arch, knowledge }.of_forced_start(&arguments);
-    trial.arguments.iter().all(|argument| !argument.contains(HIDDEN)).then_some(trial)
+    trial.arguments.iter().all(|argument| !is_redacted(argument)).then_some(trial)
 }
 
 /// Returns the peer URLs of the member's old settings, if the restore goes back to settings with other URLs.

@@ -91,6 +91,10 @@ pub(crate) enum Hindrance {
         what: Expiring,
         at: Timestamp,
     },
+    /// Its release can lose writes in a crash after a defragmentation, and its host is out of reach for the sync that prevents that.
+    UnsyncedDefrag {
+        member: MemberName,
+    },
     /// It cannot be found out whether the member needs the chore.
     Unknown {
         chore: Chore,
@@ -152,6 +156,7 @@ impl Agenda {
         let is_about_chore = |hindrance: &Hindrance| match hindrance {
             Hindrance::Owed(owed) => owed.is_failure_of(chore) || (owed.turn().is_some() && chore != Chore::Renew),
             Hindrance::Unknown { chore: unknown, .. } => *unknown == chore,
+            Hindrance::UnsyncedDefrag { .. } => chore == Chore::Defrag,
             // The patch that the later waves would get may be the cause.
             Hindrance::Fault { .. } | Hindrance::NotServing(_) | Hindrance::RebootedBefore { .. } => {
                 chore == Chore::Reboot

@@ -63,6 +63,9 @@ fn to_defragment(
         let is_too_soon = situation.cadence == Cadence::Service
             && situation.runs_on(Chore::Defrag, &view.name).any(|run| run.age < MIN_DEFRAG_INTERVAL);
         if threshold.is_reached(size, in_use) && !is_too_soon {
+            if view.is_external && situation.knowledge.needs_sync_after_defrag(&etcd.server_version) {
+                return Err(Hindrance::UnsyncedDefrag { member: view.name.clone() });
+            }
             members.push(view.name.clone());
         }
     }

@@ -69,6 +69,23 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings
     }
 }
 
+/// Checks that a run could take its lock on each host.
+pub(in crate::plan) fn check_lockable(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
+    let (directory, _) = cluster.runtime.lock();
+    let is_blocked = |member: &&SurveyedMember<'_>| {
+        directory.starts_with("/run/") && member.host().is_some_and(|host| host.vitals.surroundings.is_run_unwritable)
+    };
+    for member in survey.members.iter().filter(is_blocked) {
+        findings.rule(PlanRule::DiskRoom).member(member.view).refuse(
+            Problem::observed(format!(
+                "no run can take its lock on the host of {member}, because /run is full or read-only"
+            ))
+            .expected(format!("every change needs a lock in {directory}"))
+            .fix("free up space in /run. If the journal has filled it, run `journalctl --vacuum-size=50M` there"),
+        );
+    }
+}
+
 /// Checks that the runtime can start the member, and that its certificates are usable.
 pub fn check_service(input: &Input<'_>, member: &SurveyedMember<'_>, findings: &mut Findings) {
     let Input { cluster, .. } = *input;

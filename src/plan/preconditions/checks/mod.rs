@@ -10,6 +10,7 @@ pub(crate) mod external;
 pub(crate) mod gateway;
 pub(crate) mod health;
 pub(crate) mod hosts;
+pub(crate) mod manual_changes;
 pub(crate) mod min_members;
 pub(crate) mod options;
 pub(crate) mod own_data;

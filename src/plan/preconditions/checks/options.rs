@@ -125,6 +125,7 @@ pub(super) fn check_member(check: OptionCheck<'_>, rewritten: Option<&Rewrite>, 
         None => settings::at_start(facts),
     };
     config_keys::check(check, &at_start, findings);
+    refuse_unknown_arguments(check, &at_start, findings);
     DroppedOptions::find(member, &at_start, path, knowledge).report(rewritten, findings);
     if let Some(change) = rewritten.and_then(|rewrite| rewrite.change.as_ref()) {
         let files: Vec<&str> = change.files.iter().map(|file| file.path.as_str()).collect();
@@ -145,6 +146,24 @@ pub(super) fn check_member(check: OptionCheck<'_>, rewritten: Option<&Rewrite>, 
         }
     }
     at_start.options.len()
+}
+
+/// Refuses an argument that no version is known to have. One that the process already runs with must be of a later release.
+fn refuse_unknown_arguments(check: OptionCheck<'_>, at_start: &MemberFacts, findings: &mut Findings) {
+    let OptionCheck { path, knowledge, member, .. } = check;
+    let Some(running) = member.facts().filter(|_| member.has_process()) else { return };
+    let is_unknown = |option: &&OptionFact| {
+        option.source == OptionSource::Argument
+            && knowledge.flag(&option.name).is_none()
+            && running.options.iter().all(|own| own.name != option.name || own.source != OptionSource::Argument)
+    };
+    for OptionFact { name, .. } in at_start.options.iter().filter(is_unknown) {
+        findings.rule(PlanRule::OptionRemoved).member(member.view).refuse(
+            Problem::observed(format!("its next start has the argument --{name}"))
+                .expected(format!("{} does not recognize this option and would exit with code 2", path.to))
+                .fix("correct or remove it. If a release that quorate does not know has added it, describe it in `modules_dir`"),
+        );
+    }
 }
 
 /// Checks that the member's previous binary would start with its current config file. The flag parser test before the

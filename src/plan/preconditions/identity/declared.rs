@@ -29,6 +29,12 @@ pub(crate) fn on_hosts(inventory: &Inventory) -> &[Declaration] {
     markers.map(|marker| marker.declared.as_slice()).max_by_key(latest_change).unwrap_or_default()
 }
 
+/// Whether an `apply` has given the members this option, with the value that the spec declares now.
+pub(crate) fn was_applied(cluster: &Cluster, inventory: &Inventory, option: &str) -> bool {
+    let mut written = on_hosts(inventory).iter().filter(|one| one.written_option().is_some_and(|name| name == option));
+    written.any(|one| one.value.as_ref() == of_spec(cluster).get(&one.topic))
+}
+
 /// Returns the declarations once `run` has applied the spec.
 pub(crate) fn after_run(
     cluster: &Cluster,

@@ -77,8 +77,9 @@ pub fn host_program(action: &BackupAction) -> Option<String> {
 pub fn source<'a>(survey: &Survey<'a>) -> Option<SurveyedMember<'a>> {
     let leader = survey.leader();
     let is_in_cluster = |etcd: &EtcdFacts| survey.cluster_id() == Some(etcd.cluster_id);
-    let mut serving = survey.members.iter().filter(|member| member.etcd().is_some_and(is_in_cluster));
-    survey.members.iter().find(|member| Some(&member.view.name) == leader).or_else(|| serving.next()).copied()
+    let serving = survey.members.iter().filter(|member| member.etcd().is_some_and(is_in_cluster));
+    let is_denied = |member: &SurveyedMember<'_>| member.etcd().is_some_and(|etcd| etcd.denied.is_some());
+    serving.min_by_key(|member| (is_denied(member), Some(&member.view.name) != leader)).copied()
 }
 
 /// Estimates a member's v2 data as the guides do, by the size of its newest raft snapshot. Later writes, or all writes

@@ -1,5 +1,6 @@
 //! How clients and a rolling restart affect each other: open watches delay each stop, and stops interrupt requests.
 
+use crate::facts::inventory::HostFacts;
 use crate::facts::survey::Survey;
 use crate::knowledge::{Feature, Knowledge};
 use crate::plan::base::input::Input;
@@ -20,15 +21,9 @@ fn request_timeout(survey: &Survey<'_>, knowledge: &Knowledge) -> Span {
     knowledge.timing().stop.request_timeout(election.unwrap_or_default()).into()
 }
 
-/// Counts the watch streams on all members. Clients move when a member stops, so a stream on any member can delay every
-/// stop.
-fn watch_streams(survey: &Survey<'_>) -> u64 {
-    survey.serving().filter_map(|(_, etcd)| etcd.watch_streams).fold(0, u64::saturating_add)
-}
-
 /// Returns how long a member that runs `version` waits for open watches before it stops.
 pub(crate) fn drain_time(survey: &Survey<'_>, knowledge: &Knowledge, version: &Version) -> Span {
-    if !knowledge.timing().stop.drains_streams(version) || watch_streams(survey) == 0 {
+    if !knowledge.timing().stop.drains_streams(version) || survey.watch_streams() == 0 {
         Span::default()
     } else if can_reset_connections(survey) {
         UNTIL_RESET
@@ -37,12 +32,12 @@ pub(crate) fn drain_time(survey: &Survey<'_>, knowledge: &Knowledge, version: &V
     }
 }
 
-/// That takes root, and a view of the member's process, which a helper pod lacks.
+/// That takes root, a view of the member's process, which a helper pod lacks, and support by the kernel.
 fn can_reset_connections(survey: &Survey<'_>) -> bool {
-    survey
-        .members
-        .iter()
-        .all(|member| member.host().is_some_and(|host| !host.unprivileged && host.launch.in_set.is_none()))
+    let can_reset = |host: &HostFacts| {
+        !host.unprivileged && host.launch.in_set.is_none() && !host.vitals.surroundings.may_lack_socket_reset
+    };
+    survey.members.iter().all(|member| member.host().is_some_and(can_reset))
 }
 
 /// Describes the effect on clients of stopping members that run `from` one at a time.
@@ -73,7 +68,7 @@ pub(crate) fn notes(input: &Input<'_>, from: &Version, steps: &[Step]) -> Vec<St
     let mut lines =
         vec!["connections to a member are dropped when it stops, and clients fail over to another endpoint".to_owned()];
     if input.knowledge.timing().stop.drains_streams(from) {
-        match watch_streams(&survey) {
+        match survey.watch_streams() {
             0 => {}
             _ if can_reset_connections(&survey) => {}
             streams => lines.push(format!(

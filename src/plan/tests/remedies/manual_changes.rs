@@ -3,8 +3,10 @@
 use super::causes::editable;
 use super::{Drifted, by_hand, shows};
 use crate::drift::{Baseline, Check};
+use crate::plan::commands::decision::Decision as _;
 use crate::plan::tests::builders::*;
 use crate::spec::model::SettingsPolicy;
+use crate::spec::model::StandingDecision;
 use crate::units::Bytes;
 
 /// Returns the arguments that the plan leaves each member with, or `None` if it restarts none.
@@ -77,4 +79,32 @@ fn a_created_cluster_keeps_an_undeclared_option_only_if_a_person_has_accepted_it
     let first_seen = Baseline::default().with_new_members(&drifted.scenario.situation.inventory, &KNOWLEDGE);
     drifted.scenario.memory.as_left = Some(first_seen);
     assert_eq!(drifted.findings(Check::OptionsUnchanged).len(), 3);
+}
+
+fn decisions(drifted: &Drifted) -> Vec<String> {
+    let (plan, _) = drifted.plan().unwrap();
+    let mut observed = drifted.scenario.situation.clone();
+    observed.inventory = crate::drift::with_reverts(&drifted.scenario.input());
+    let plan = observed.with_input(|input| plan.reviewed(input)).unwrap();
+    plan.open_decisions().map(|note| note.rule.to_string()).collect()
+}
+
+#[test]
+fn a_revert_that_restarts_a_member_is_a_decision_unless_the_spec_accepts_it() {
+    assert_eq!(decisions(&with_fsync_off(editable())), ["manual-change"]);
+    let accepting = editable().declared(|cluster| cluster.accepted.extend([StandingDecision::ManualChange]));
+    assert_eq!(decisions(&with_fsync_off(accepting)), [""; 0]);
+}
+
+#[test]
+fn a_declared_option_is_a_manual_change_only_if_the_member_has_changed() {
+    let applied = editable().started_with("--max-txn-ops=256").setting("max-txn-ops", "256");
+    let after_a_run = |mut drifted: Drifted| {
+        let memory = &mut drifted.scenario.memory;
+        memory.as_left = memory.as_left.take().map(|baseline| baseline.after(Some("run".to_owned())));
+        drifted
+    };
+    let raised = editable().started_with("--max-txn-ops=512").setting("max-txn-ops", "256");
+    assert_eq!(decisions(&after_a_run(by_hand(applied.clone(), |_| raised))), ["manual-change"]);
+    assert_eq!(decisions(&after_a_run(by_hand(applied, |it| it.setting("max-txn-ops", "512")))), [""; 0]);
 }

@@ -236,6 +236,8 @@ impl<'a, H: Host> Recorder<'a, H> {
         };
         let cluster = session.cluster.clone();
         let whole_log = ChangeLog::of(&cluster, &scope);
+        let signing_key = signing_key.or(observer.store.enroll_recorder(&whole_log).map_err(advised)?);
+        let whole_log = whole_log.trusting(observer.store.trust_in_log());
         let log = whole_log.clone().for_recording();
         let name = new_id();
         let own_log = log.clone();

@@ -118,7 +118,7 @@ impl<H: Host> Recorder<'_, H> {
                 clients.order_by_key(|(name, _)| {
                     (survey.member(name).and_then(|member| member.etcd()).is_none(), survey.leader() != Some(name))
                 });
-                let scratch = session.state.scratch_dir().unwrap_or_else(|_| std::env::temp_dir());
+                let scratch = session.state.lasting_scratch_dir().unwrap_or_else(|_| std::env::temp_dir());
                 self.watch_in_turn(&Members { cluster_id, clients, scratch }).await
             }
         };

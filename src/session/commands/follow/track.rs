@@ -131,7 +131,9 @@ async fn setup(client: &Client, metrics: &Metrics, known: &mut Option<KnownAuth>
     };
     let auth = match known.filter(still_holds) {
         Some(auth) => auth,
-        None if metrics.shows_no_users() => KnownAuth { revision, is_enabled: false, login_at: None },
+        None if client.login().is_none() && metrics.shows_no_users() => {
+            KnownAuth { revision, is_enabled: false, login_at: None }
+        }
         None => match client.auth_state().await? {
             AuthState::Unknown => {
                 let is_enabled = client.auth_state_by_login().await? == AuthState::On;

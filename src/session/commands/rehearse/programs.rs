@@ -99,7 +99,7 @@ impl Programs {
         for dir in &write {
             make_private_dir(dir)?;
         }
-        job.confinement = Some(Access { read, write, network: true });
+        job.confinement = Some(Access { read, write, network: true, has_peers: true });
         Ok(())
     }
 }
@@ -108,7 +108,7 @@ impl Programs {
 fn confined_tool(program: &Path, dir: &Path) -> String {
     let mut read = vec![program.to_owned()];
     read.extend([pki::CA, pki::CLIENT[0], pki::CLIENT[1]].map(|name| dir.join(name)));
-    let mut words = Sandbox::NESTED.prefix(&Access { read, write: Vec::new(), network: true });
+    let mut words = Sandbox::NESTED.prefix(&Access { read, write: Vec::new(), network: true, has_peers: true });
     words.push(program.into());
     let words: Vec<String> = words.iter().map(|word| word.to_string_lossy().into_owned()).collect();
     format!("#!/bin/sh\nPATH={}\nset -- {} \"$@\"\n{TOOL_SCRIPT}", shell_word(sandbox::PATH), shell_words(&words))

@@ -14,6 +14,11 @@ log "the host gives the image's tag to an image with another etcdutl"
 cc -static -o "$WORK/etcdutl" "-DMARKER=\"$marker\"" "-DREAL=\"$("$TESTS/fixtures/get" 3.5.37)/etcdutl\"" "$TESTS/specs/witness.c"
 run_expect 1 "${IN_NET[@]}" env -u CANARY "$WORK/etcdutl" version
 assert_contains "$ERR" "it has the network"
+ssh-agent -D -a "$marker.socket" >/dev/null &
+on_exit stop_child $!
+wait_for 10 "the agent listens" test -S "$marker.socket"
+run_expect 1 "${IN_NET[@]}" env -u CANARY "$WORK/etcdutl" version
+assert_contains "$ERR" "it has the sockets"
 rm "$marker"
 # shellcheck disable=SC2016 # the host expands these
 on_host h1 'touch /etc/lab-host && cat >/root/etcdutl && chmod 755 /root/etcdutl && image=$(docker ps --format "{{.Image}}") &&
@@ -97,9 +102,7 @@ if command -v strace >/dev/null && has_text "$(<"$WORK/probe")" "test restore"; 
   run_expect 0 on_landlock 2 backup
   assert_not_contains "$OUT" "test restore"
 
-  log "under one that does not cover TCP, the program still has no network"
-  run_expect 0 on_landlock 3 restart -dry-run
-  assert_contains "$OUT" "Unix sockets"
+  log "under one that covers neither TCP nor Unix sockets, the program still reaches neither"
   run_expect 0 on_landlock 3 backup
   assert_contains "$OUT" "test restore"
   assert_no_file "$marker"

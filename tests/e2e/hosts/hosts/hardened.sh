@@ -50,7 +50,8 @@ run_expect 0 quorate drift
 
 rest_only_in_full_suite
 start_writer hardened "$ENDPOINTS" --api v3
-for command in status backup "prepare-stop h1" "defrag -auto-approve" "apply -auto-approve -replace=h2" "reboot -auto-approve"; do
+for command in status backup "prepare-stop h1" "prepare-stop -release h1" "defrag -auto-approve" \
+  "apply -auto-approve -replace=h2" "reboot -auto-approve"; do
   log "$command"
   # shellcheck disable=SC2086 # a command and its options
   run_expect 0 quorate $command

@@ -42,6 +42,7 @@ on_host h2 "touch /run/old-kernel && install /dev/stdin /usr/bin/needs-restartin
 SCRIPT
 # The page shows the roles, so h3 must not lead.
 run_expect 0 quorate prepare-stop h3 -wait=1m
+run_expect 0 quorate prepare-stop -release h3
 run_expect 1 briefly reboot -if-required
 page_shows how-to/restart#patch-and-reboot-the-hosts "quorate reboot -if-required" "$UNMARKED_STEPS"
 # The hook fails unless the run has its lock again.

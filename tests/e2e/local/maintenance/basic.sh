@@ -27,6 +27,8 @@ for member in m1 m2 m3; do if leads "$member"; then leader=$member; else followe
 run_expect 0 quorate prepare-stop "$leader"
 page_shows how-to/hooks#stop-a-member-with-another-tool "quorate prepare-stop $leader"
 assert_contains "$(curl -fsS "$(endpoint "$leader")/metrics" | grep ^etcd_server_is_leader)" "etcd_server_is_leader 0"
+run_expect 1 quorate prepare-stop "$follower"
+assert_contains "$ERR" "(not-reserved)"
 stop_manually "$leader"
 run_expect 1 quorate prepare-stop "$follower"
 run_expect 0 quorate prepare-stop -json "$leader"
@@ -37,6 +39,7 @@ wait_for 30 "prepare-stop says why it waits" grep -q "cannot stop yet" "$WORK/wa
 start_manually "$leader"
 wait "$waiting" || fail "$(cat "$WORK/waiting")"
 responds "$leader" || fail "prepare-stop did not wait for $leader"
+run_expect 0 quorate prepare-stop -release "$follower"
 
 log defrag
 fill_quota

@@ -10,7 +10,7 @@ accept revisions-go-back
 delay_temporary() {
   local pid
   while sleep "0.$((RANDOM % 9 + 1))"; do
-    pid=$(pgrep -f "^[^ ]*/etcd --name $1 --data-dir $SPEC/.quorate/scratch/assembly-") || continue
+    pid=$(pgrep -f "^[^ ]*/etcd --name $1 --data-dir $SPEC/.quorate/scratch/process-[^/]*/assembly-") || continue
     kill -STOP "$pid" 2>/dev/null || continue
     echo "$1" >>"$WORK/delays"
     sleep 2.5
