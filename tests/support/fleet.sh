@@ -10,7 +10,8 @@ use_fleet_spec() {
 
 # add_cluster NAME [LINE...]: declares a cluster in NAME.hcl, with LINEs in its block. CONNECTION replaces the local one.
 add_cluster() {
-  local name=$1 ports
+  local name=$1 ports drift='drift { ignore = ["backup-recent"] }'
+  [[ $* != *'drift {'* ]] || drift=
   mapfile -t ports < <("$TESTS/tools/free-ports" 2)
   cat >"$SPEC/$name.hcl" <<SPEC
 cluster "$name" {
@@ -23,6 +24,7 @@ cluster "$name" {
     verify  = "hash"
     encrypt = false
   }
+  $drift
   rollout {
     soak           = "0s"
     ready_timeout  = "1m"

@@ -22,6 +22,8 @@ use_process_spec() {
 
 # add_to_cluster LINE: adds a line at the end of the cluster block.
 add_to_cluster() { sed -i "/^cluster /,/^}/s|^}|  $1\n}|" "$SPEC/cluster.hcl"; }
+# Removes the spec's backup block, with which `drift` expects a backup.
+without_backup_block() { sed -i '/^  backup {$/,/^  }$/d; /^  backup { .* }$/d' "$SPEC/cluster.hcl"; }
 
 process_variables() {
   local ports

@@ -28,6 +28,7 @@ start_lab 3
 lab_etcd 3.5.33 --config env
 on_host h1 "sed -i '1i # This file is managed by Puppet.' $unit && systemctl daemon-reload"
 use_lab_spec adopted adopt 'release = "3.5.33"' 'soak = "0s"' 'verify = "hash"'
+without_backup_block
 run_expect 0 quorate drift
 
 log "the plan shows a manual change, and apply does not accept it"
@@ -51,7 +52,7 @@ drift_finds options-unchanged=h2 unit-unchanged=h2
 
 log "with rewrites, the option is reverted and a unit is enabled. The owner's unit stays"
 on_host h3 systemctl --quiet disable etcd.service
-run_expect 0 quorate apply -auto-approve "${rewriting[@]}"
+run_expect 0 quorate apply -auto-approve "${rewriting[@]}" -accept=manual-change
 assert_not_contains "$(variables h2)" NO_FSYNC
 assert_output enabled "the unit" on_host h3 systemctl is-enabled etcd.service
 assert_output no "the restart policy" on_host h2 systemctl show -P Restart etcd.service

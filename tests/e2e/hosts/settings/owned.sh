@@ -56,9 +56,12 @@ restart_by_hand h3
 drift_finds binary-of-release=h3 options-unchanged=h2 unit-unchanged=h2
 run_expect 2 quorate drift
 assert_contains "$OUT" "+Restart=no"
+undecided manual-change quorate apply -auto-approve
 before=$(pid h1)
 start_writer owned "$urls"
+accept manual-change
 converges
+accept
 stop_writer owned
 assert_output "$written" "the unit" on_host h2 cat "$unit"
 assert_not_contains "$(started_with h2)" NO_FSYNC
@@ -90,7 +93,7 @@ run_expect 0 quorate plan -detailed-exitcode
 log "an upgrade reverts in the same pass"
 on_host h1 "sed -i s/^Restart=.*/Restart=no/ $unit"
 restart_by_hand h1
-run_expect 0 quorate apply -auto-approve -var release=3.6.18
+run_expect 0 quorate apply -auto-approve -var release=3.6.18 -accept=manual-change
 run_expect 0 quorate drift -var release=3.6.18
 assert_ne "$(on_host h1 systemctl show -P Restart etcd.service)" no "the restart policy"
 assert_contains "$(started_with h2)" ETCD_MAX_TXN_OPS=256

@@ -25,7 +25,7 @@ log "only signing needs the CA's key"
 mv "$SPEC/ca-key.pem" "$WORK/"
 run_expect 0 quorate validate
 assert_contains "$OUT" "ca-key.pem"
-for command in status drift backup "plan -detailed-exitcode"; do
+for command in status backup drift "plan -detailed-exitcode"; do
   read -ra words <<<"$command"
   run_expect 0 quorate "${words[@]}"
 done

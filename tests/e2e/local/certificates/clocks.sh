@@ -5,6 +5,7 @@
 use_support maintenance certificates unattended
 
 use_tls_spec clocks 3.5.37
+without_backup_block
 run_expect 0 quorate cert init
 declare_ca ca
 cp "$SPEC"/{ca,both}.pem

@@ -25,10 +25,11 @@ assert_file "$WORK/wanted"
 
 log "the data of earlier copies"
 destroy_copy
+assert_eq "$(databases)" 0 "databases after an unchanged copy"
 drill
 m1 put owner drill
 destroy_copy
-assert_eq "$(databases)" 1 "databases after an unchanged copy"
+assert_eq "$(databases)" 1 "databases after a changed copy"
 drill
 destroy_copy
-assert_eq "$(databases)" 2 "databases after a changed copy"
+assert_eq "$(databases)" 1 "databases after a further unchanged copy"

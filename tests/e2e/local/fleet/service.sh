@@ -19,7 +19,7 @@ on_exit stop_child $!
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20
 use_fleet_spec
-hook="drift { webhook = \"http://127.0.0.1:${ports[1]}/\" }"
+hook=$(printf 'drift {\n webhook = "http://127.0.0.1:%s/"\n ignore = ["backup-recent"]\n}' "${ports[1]}")
 add_cluster a "$hook"
 add_cluster b "$hook"
 run_expect 0 fleet apply -all -auto-approve

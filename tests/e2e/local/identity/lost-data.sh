@@ -27,7 +27,8 @@ assert_eq "$(count_keys)" 20 "keys after the restore"
 run_expect 0 quorate plan -detailed-exitcode
 
 log "two of three members start empty, and the third has the data"
-use_process_spec three "release = \"$IDENTITY_VERSION\"" 'verify = "hash"' 'soak = "0s"'
+use_process_spec three "release = \"$IDENTITY_VERSION\"" 'soak = "0s"'
+without_backup_block
 run_expect 0 quorate apply -auto-approve
 write_keys 20
 run_expect 0 quorate drift

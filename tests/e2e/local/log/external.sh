@@ -58,6 +58,7 @@ cluster "test" {
     verify       = "hash"
     log_interval = "100ms"
   }
+  drift { ignore = ["backup-recent"] }
 $(for n in 0 1 2; do printf '  member "m%s" {\n address = "127.0.0.1"\n client_url = "%s"\n}\n' "$n" "$(url "$n")"; done)
 }
 HCL

@@ -63,6 +63,7 @@ watched() {
   python3 -u "$WORK/receiver.py" "${ports[1]}" "$WORK/requests" >/dev/null 2>"$WORK/receiver" </dev/null &
   on_exit stop_child $!
   sed -i "s|^  backup {|  drift {\n    webhook = \"http://127.0.0.1:${ports[1]}/hook?token=s3cret\"\n    alertmanager = \"http://127.0.0.1:${ports[1]}/am/\"\n  }\n\n  backup {|" "$SPEC/cluster.hcl"
+  without_backup_block
   "$QUORATE" "-chdir=$SPEC" drift -every=1s "-listen=127.0.0.1:$PORT" -var release=3.2.32 "-prometheus=$WORK/drift.prom" >"$WORK/log" 2>&1 </dev/null &
   WATCH=$!
   on_exit stop_child "$WATCH"

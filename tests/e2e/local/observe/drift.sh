@@ -132,7 +132,7 @@ PY
 }
 
 backups_and_certificates() {
-  sed -i 's/^  backup {/  drift {\n    backup = "1h"\n  }\n\n  backup {/' "$SPEC/cluster.hcl"
+  add_to_cluster 'drift {\n    backup = "1h"\n  }'
   found backup-recent
   assert_contains "$(finding_field backup-recent found)" "no backup of this cluster"
   run_expect 0 quorate backup -var release=3.2.32
@@ -178,6 +178,7 @@ paused_run() {
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec drift
+without_backup_block
 apply 3.2.32
 for part in none binaries versions settings by_hand members backups_and_certificates; do
   log "$part"

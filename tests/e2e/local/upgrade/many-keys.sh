@@ -10,6 +10,7 @@ backup_id() { basename "$(printf '%s\n' "$SPEC"/.quorate/backups/2* | tail -n 1)
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 use_members_spec many 3.5.37 'keep = 1'
+add_to_cluster 'drift { ignore = ["backup-recent"] }'
 run_expect 0 quorate apply -auto-approve
 ctl m1 put /app/config original >/dev/null
 "$LOAD" fill "$(endpoint m1)" --prefix=/data/ --keys=60000 --value-size=50 --workers=2 >/dev/null

@@ -18,7 +18,8 @@ defrag_syncs() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_process_spec exposed 'release = "3.5.33"' 'soak = "0s"' 'verify = "hash"'
+use_process_spec exposed 'release = "3.5.33"' 'soak = "0s"'
+without_backup_block
 apply 3.5.33
 put_data_v3
 data=$(data_v3)
