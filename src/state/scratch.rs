@@ -80,7 +80,9 @@ fn remove_abandoned(parent: &Path) {
 /// Removes this process's directories. Call it before the process exits.
 pub(crate) fn remove_all() {
     for ProcessDir { dir, mut janitor, .. } in std::mem::take(&mut *OWN.lock()).into_values() {
-        if dir.close().is_ok() && janitor.kill().is_ok() {
+        // A rehearsal's directory has already gone with its clone.
+        let is_gone = dir.close().err().is_none_or(|error| error.kind() == io::ErrorKind::NotFound);
+        if is_gone && janitor.kill().is_ok() {
             let _ = janitor.wait();
         }
     }

@@ -25,6 +25,7 @@ static NAME: LazyLock<Regex> =
     LazyLock::new(|| pattern(r#"^(-{0,2}[A-Za-z_][A-Za-z0-9_./-]*)(?:(=)|["']:\s*|:(?:\s+|$))"#));
 static FLAG: LazyLock<Regex> = LazyLock::new(|| pattern("^(?:--[a-z][a-z-]*|-[A-Za-z][A-Za-z0-9]{0,3})$"));
 static LOGIN_IN_URL: LazyLock<Regex> = LazyLock::new(|| pattern(r#"://([^/\s"']+)@"#));
+static PATH_WITH_SPACES: LazyLock<Regex> = LazyLock::new(|| pattern(r#"^(/[\w./-]*(?: [\w.][\w./-]*)+)(?:$|["'])"#));
 static END_OF_SCALAR: LazyLock<Regex> = LazyLock::new(|| pattern(r", |\s#|\s*\}?\s*$"));
 
 /// Returns where the unknown values are, in order.
@@ -99,7 +100,13 @@ impl<'a> LineScanner<'a> {
             None => harmless::is_variable(name),
         };
         if is_harmless {
-            let value = self.take_quoted().unwrap_or_else(|| self.take_word());
+            // An assignment that is a line or a quoted string of its own needs no further quotes around a path with spaces.
+            let is_alone = starts_line || before.ends_with(QUOTES);
+            let path = PATH_WITH_SPACES.captures(self.rest()).filter(|_| is_alone);
+            let value = match path {
+                Some(path) => self.take(path[1].len()),
+                None => self.take_quoted().unwrap_or_else(|| self.take_word()),
+            };
             return self.keep(value);
         }
         if self.has_options_next() {

@@ -43,6 +43,14 @@ fn an_unknown_value_is_redacted_wherever_it_is() {
 }
 
 #[test]
+fn a_path_may_have_spaces() {
+    for line in ["--data-dir=/a big disk/m1", "ETCD_DATA_DIR=/a disk/m1", "Environment=\"ETCD_DATA_DIR=/a disk/m1\""] {
+        assert_eq!(redact(line), line);
+    }
+    assert!(!redact(&format!("--data-dir=/disk --own-flag {PLANTED}")).contains(PLANTED));
+}
+
+#[test]
 fn ordinary_files_stay_as_they_are() {
     let unit = "[Unit]\nDescription=etcd - highly-available key value store\nDocumentation=https://etcd.io/docs/v3.5\n\
         After=network-online.target\n\n[Service]\nEnvironment=DAEMON_ARGS=\nEnvironment=ETCD_NAME=%H\n\

@@ -3,7 +3,8 @@
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
-use_process_spec k3s 'release = "3.5.37"' 'verify = "hash"'
+use_process_spec k3s 'release = "3.5.37"'
+without_backup_block
 apply 3.5.37
 etcdctl3 put /registry/namespaces/default namespace
 run_expect 0 quorate backup
