@@ -162,7 +162,8 @@ impl FileEdit {
         };
         let old = redacted_lines(&file.text);
         let new = redacted_lines(text);
-        let (mut removed, mut added) = (0, 0);
+        let mut removed = 0;
+        let mut added = 0;
         for hunk in &mut edit.hunks {
             let in_old = hunk.line as usize - 1;
             let in_new = in_old + added - removed;

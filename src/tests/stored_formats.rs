@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::backup::{Identities, Repository};
+use crate::backup::{Identities, RecorderKeys, Repository};
 use crate::drift::Baseline;
 use crate::drift::sweep::ShardResult;
 use crate::execute::event::UnexpectedLines;
@@ -388,6 +388,11 @@ fn identity_and_maintenance_records_load() {
         assert_record_loads::<Pause>(&maintenance.join("pauses/cluster.json"));
         assert_record_loads::<Reservation>(&maintenance.join("reservation.json"));
     }
+}
+
+#[test]
+fn the_keys_of_recorders_load() {
+    assert_record_loads::<RecorderKeys>(&fixture("8bbc4a14", "recorders.json"));
 }
 
 #[track_caller]

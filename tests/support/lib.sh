@@ -181,6 +181,19 @@ etcdctl_at() { ETCDCTL_API=3 "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etc
 lab_etcdctl() { etcdctl_at "$ENDPOINTS" "$@"; }
 host_etcdctl() { etcdctl_at "http${CURL_TLS[0]:+s}://10.77.0.1${1#h}:2379" "${@:2}"; }
 
+# open_watch, close_watch: a client of a process spec that keeps a watch open on m1, over plain HTTP.
+open_watch() {
+  "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint m1)" watch /watched >/dev/null 2>&1 </dev/null &
+  WATCHER=$!
+  on_exit stop_child "$WATCHER"
+  wait_for 20 "the watch is open" has_watch_streams 1
+}
+close_watch() {
+  stop_child "$WATCHER"
+  wait_for 20 "the watch is closed" has_watch_streams 0
+}
+has_watch_streams() { curl -fsS -m 2 "$(endpoint m1)/metrics" | grep -x "etcd_debugging_mvcc_watch_stream_total $1"; }
+
 # etcdctl3 ARG...: runs etcdctl with the v3 API against all members of a process spec.
 etcdctl3() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.2.32)/etcdctl" --endpoints "$(endpoints)" "$@"; }
 

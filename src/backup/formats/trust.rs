@@ -72,7 +72,7 @@ impl Trust {
     }
 
     pub fn with_recorders(self, recorders: Option<RecorderKeys>) -> Self {
-        Self { recorders: recorders.filter(|_| !self.expects_signatures()), ..self }
+        if self.expects_signatures() { self } else { Self { recorders, ..self } }
     }
 
     pub fn expects_signatures(&self) -> bool {

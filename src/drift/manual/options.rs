@@ -80,10 +80,12 @@ pub(super) fn check(
 fn changed_by_hand(subject: &Subject<'_>, facts: &MemberFacts, compared: Option<&Compared>) -> Vec<String> {
     let Input { cluster, inventory, knowledge, memory, .. } = *subject.input;
     // The baseline of a fresh checkout has the members as they are now, but their hosts know what was applied last.
-    let baseline = compared.filter(|_| memory.as_left.as_ref().is_some_and(Baseline::follows_a_run));
-    let was_as_declared = |name: &str, declared: &str| match baseline {
-        Some(Compared { then, .. }) => is_as_declared(name, then.options.get(name).map(String::as_str), declared),
-        None => was_applied(cluster, inventory, name),
+    let follows_a_run = memory.as_left.as_ref().is_some_and(Baseline::follows_a_run);
+    let was_as_declared = |name: &str, declared: &str| match compared {
+        Some(Compared { then, .. }) if follows_a_run => {
+            is_as_declared(name, then.options.get(name).map(String::as_str), declared)
+        }
+        _ => was_applied(cluster, inventory, name),
     };
     let changed = cluster.settings.iter().filter(|(name, declared)| differs(facts, name, declared, knowledge));
     changed.filter(|(name, declared)| was_as_declared(name, declared)).map(|(name, _)| name.clone()).collect()

@@ -102,10 +102,9 @@ impl<'a> LineScanner<'a> {
         if is_harmless {
             // An assignment that is a line or a quoted string of its own needs no further quotes around a path with spaces.
             let is_alone = starts_line || before.ends_with(QUOTES);
-            let path = PATH_WITH_SPACES.captures(self.rest()).filter(|_| is_alone);
-            let value = match path {
-                Some(path) => self.take(path[1].len()),
-                None => self.take_quoted().unwrap_or_else(|| self.take_word()),
+            let value = match PATH_WITH_SPACES.captures(self.rest()) {
+                Some(path) if is_alone => self.take(path[1].len()),
+                _ => self.take_quoted().unwrap_or_else(|| self.take_word()),
             };
             return self.keep(value);
         }

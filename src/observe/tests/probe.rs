@@ -25,6 +25,10 @@ fn shells() -> Vec<Vec<&'static str>> {
 }
 
 fn probe(shell: &[&str], path_first: &Path, args: &[&str]) -> ProbeOutput {
+    ProbeOutput::read(&probe_records(shell, path_first, args))
+}
+
+fn probe_records(shell: &[&str], path_first: &Path, args: &[&str]) -> Vec<records::Record> {
     let path = format!("{}:{}", path_first.display(), std::env::var("PATH").unwrap());
     let mut child = Command::new(shell[0])
         .args(&shell[1..])
@@ -41,9 +45,7 @@ fn probe(shell: &[&str], path_first: &Path, args: &[&str]) -> ProbeOutput {
     assert_eq!(String::from_utf8_lossy(&output.stderr), "", "{shell:?}");
     assert!(output.status.success(), "{shell:?}");
     let records = records::parse(&output.stdout, "nonce");
-    ProbeOutput::read(
-        &records.unwrap_or_else(|error| panic!("{shell:?}: {error}: {}", String::from_utf8_lossy(&output.stdout))),
-    )
+    records.unwrap_or_else(|error| panic!("{shell:?}: {error}: {}", String::from_utf8_lossy(&output.stdout)))
 }
 
 /// A process that is killed when the test ends.
@@ -455,6 +457,25 @@ fn openssl(args: &[&str]) -> bool {
     let quiet =
         Command::new("openssl").args(args).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
     quiet.is_ok_and(|status| status.success())
+}
+
+#[test]
+fn a_private_key_stays_on_its_host() {
+    let dir = tempfile::tempdir().unwrap();
+    let key = rcgen::KeyPair::generate().unwrap().serialize_pem();
+    let secret_line = key.lines().nth(1).unwrap();
+    let broken_openssl = dir.path().join("bin");
+    executable(broken_openssl.join("openssl"), "#!/bin/sh\nexit 1\n");
+    for name in ["peer.key", "ca.key"] {
+        write(dir.path().join(name), &key);
+        let wanted = format!("key={}", dir.path().join(name).display());
+        for path_first in [dir.path(), &broken_openssl] {
+            let records = probe_records(&["sh"], path_first, &["look", "-", "-", "-", "-", &wanted]);
+            assert!(records.iter().any(|record| record.key.ends_with("-key")), "{name} was not read");
+            let has_secret = |record: &records::Record| String::from_utf8_lossy(&record.blob).contains(secret_line);
+            assert!(!records.iter().any(has_secret), "{name}");
+        }
+    }
 }
 
 #[test]

@@ -11,8 +11,8 @@ use crate::plan::commands::unattended::{
 };
 use crate::plan::testing::name;
 use crate::spec::hooks::RollingOperation;
-use crate::spec::maintenance::{Maintenance, Window};
-use crate::units::Timestamp;
+use crate::spec::maintenance::{DefragThreshold, Maintenance, Window};
+use crate::units::{Bytes, Timestamp};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 const NOW: Timestamp = Timestamp::from_utc(jiff::civil::datetime(2027, 1, 15, 8, 0, 0, 0));
@@ -27,6 +27,7 @@ struct Case {
     replacements: Vec<Timestamp>,
     obstacles_of_m2: Vec<BootObstacle>,
     window: Option<Window>,
+    defrag: Option<DefragThreshold>,
     cadence: Cadence,
 }
 
@@ -41,6 +42,7 @@ impl Case {
             replacements: Vec::new(),
             obstacles_of_m2: Vec::new(),
             window: None,
+            defrag: None,
             cadence: Cadence::Service,
         }
     }
@@ -78,6 +80,7 @@ impl Case {
         };
         let policy = Maintenance {
             window: self.window.clone(),
+            defrag: self.defrag.clone(),
             reboot_if_required: true,
             replace_damaged: true,
             ..Maintenance::default()
@@ -180,6 +183,24 @@ fn only_a_person_repeats_a_failed_job_and_no_other_job_goes_on() {
     }
     assert_eq!(after(Chore::Reboot, Cadence::Attended).due(), "reboot m2 m3");
     assert_eq!(after(Chore::Defrag, Cadence::Attended).due(), "");
+}
+
+#[test]
+fn a_release_that_can_lose_writes_after_a_defragmentation_needs_a_host_to_sync_on() {
+    let fragmented = |version: &str, is_external: bool| {
+        let mut cluster = healthy(version).etcd("m1", |etcd| {
+            etcd.db_size = Some(Bytes(900_000_000));
+            etcd.db_size_in_use = Some(Bytes(1_000_000));
+        });
+        cluster.view("m1").is_external = is_external;
+        let defrag = Some(DefragThreshold { free_percent: 50, min_gain: Bytes(100_000_000) });
+        Case { cluster, defrag, ..Case::healthy() }
+    };
+    assert!(fragmented("3.5.33", false).due().contains("defrag m1"));
+    assert!(fragmented("3.5.37", true).due().contains("defrag m1"));
+    let unsynced = fragmented("3.5.33", true);
+    assert!(!unsynced.due().contains("defrag"));
+    assert!(unsynced.agenda().hindrances.iter().any(|hindrance| matches!(hindrance, Hindrance::UnsyncedDefrag { .. })));
 }
 
 #[test]

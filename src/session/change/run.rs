@@ -168,7 +168,7 @@ impl<'a> Executor<'a> {
             Box::pin(self.renew_setup(live, observed.as_ref(), events)).await;
         }
         // The records have taken some seconds since the run's own last check.
-        if ending == Ending::Succeeded && plan.steps().any(|step| step.action.disrupts().is_some()) {
+        if ending == Ending::Succeeded && !plan.kind.only_reads() {
             silent.extend(stopped_members(&world, plan).await);
         }
         Box::pin(self.observer.connector().finish_run(live, ending == Ending::Succeeded, events)).await?;

@@ -3,6 +3,7 @@
 use prost::Message as _;
 
 use super::*;
+use crate::backup::formats::trust::RecorderKeys;
 use crate::backup::log::block::{self, Header, Payload};
 use crate::crypto::SigningKey;
 use crate::facts::origin::DoubtReason;
@@ -43,6 +44,28 @@ async fn a_block_without_a_trusted_signature_is_not_replayed_merged_or_continued
 
         fixture.log.trust.allows_unsigned = true;
         assert_eq!(reasons(&fixture).await, [DoubtReason::Unsigned]);
+    }
+}
+
+#[tokio::test]
+async fn only_a_recorder_that_the_state_knows_can_add_to_the_log() {
+    for other_key in [None, Some(SigningKey::for_test(2).0)] {
+        let (key, public_key) = SigningKey::for_test(1);
+        let mut fixture = Fixture::up_to(2);
+        let unproved_until = fixture.log.catalog().unwrap().end_point();
+        fixture.log.trust.recorders = Some(RecorderKeys { public_keys: vec![public_key], unproved_until });
+        fixture.queue = BlockQueue::new(fixture.queue.position(), Vec::new(), Some(key));
+        fixture.write(3, 3 * SECOND);
+        assert_eq!(reasons(&fixture).await, [DoubtReason::Unproved], "revision 2 is older than the key");
+
+        fixture.queue = BlockQueue::new(fixture.queue.position(), Vec::new(), other_key);
+        fixture.write(4, 4 * SECOND);
+        let error = fixture.error(Target::Latest).await;
+        assert!(
+            matches!(error, LogError::Segment { flaw: Flaw::UnknownRecorder, after: Revision(3), .. }),
+            "{error:?}"
+        );
+        assert_eq!(fixture.value(Target::Revision(Revision(3))).await, "3");
     }
 }
 

@@ -85,7 +85,10 @@ pub(in crate::execute) async fn revert(
 
 /// After a failed run, gives each member that has not come up at its new URLs its old entry. It may still run at the old ones.
 pub(in crate::execute) async fn revert_unused(performer: &Performer<'_>, observer: &mut Observer<'_>) {
-    for step in performer.plan.steps().filter(|_| performer.plan.kind == Kind::Urls) {
+    if performer.plan.kind != Kind::Urls {
+        return;
+    }
+    for step in performer.plan.steps() {
         let Some((name, MembershipChange::UpdatePeerUrls { change, is_listening: false })) = step.membership_change()
         else {
             continue;

@@ -151,7 +151,10 @@ pub(super) fn check_member(check: OptionCheck<'_>, rewritten: Option<&Rewrite>, 
 /// Refuses an argument that no version is known to have. One that the process already runs with must be of a later release.
 fn refuse_unknown_arguments(check: OptionCheck<'_>, at_start: &MemberFacts, findings: &mut Findings) {
     let OptionCheck { path, knowledge, member, .. } = check;
-    let Some(running) = member.facts().filter(|_| member.has_process()) else { return };
+    if !member.has_process() {
+        return;
+    }
+    let Some(running) = member.facts() else { return };
     let is_unknown = |option: &&OptionFact| {
         option.source == OptionSource::Argument
             && knowledge.flag(&option.name).is_none()

@@ -90,5 +90,6 @@ on_host h3 'rm /etc/systemd/system/etcd.service.d/wrong.conf && systemctl daemon
 ask 0 apply -auto-approve -replace=h3
 
 log "a new member, whose files would be copied"
+tar -cf - -C "$LAB_DIR/pki" ca.crt -C h4 . | on_host h4 'mkdir -p /etc/etcd/pki && tar -C /etc/etcd/pki --no-overwrite-dir -xf -'
 add_to_cluster 'member "h4" {\n    address = "10.77.0.14"\n  }'
 ask 0 plan -json

@@ -27,6 +27,9 @@ assert_contains "$(lab_etcdctl user get app)" "Roles: app"
 log "enable"
 declare_block auth "$role" "$(user app s3cret-one)"
 show_plan
+open_watch
+undecided clients-locked-out quorate apply -auto-approve
+close_watch
 kill_at outcome auth apply
 converge
 run_expect 1 lab_etcdctl get /app/x

@@ -31,6 +31,9 @@ start_writer secure "$secure" "${TLS_WRITER[@]}"
 declare_ca ca 'tls = "required"'
 show_plan
 assert_contains "$OUT" "plain HTTP clients will be cut off"
+open_watch
+undecided clients-locked-out quorate apply -auto-approve
+close_watch
 kill_at outcome rewrite-settings apply
 converge
 for url in ${plain//,/ }; do
