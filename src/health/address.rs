@@ -139,6 +139,20 @@ impl<'a> Locator<'a> {
         self.inventory.addresses.get(&member.view.name).map(|addresses| addresses.on_host).unwrap_or_default()
     }
 
+    /// Returns the change of address that the member list is to get: with the member's options, or after they were edited by hand.
+    pub(crate) fn new_address(&self, member: &SurveyedMember<'_>) -> Option<Move> {
+        self.moved(member).or_else(|| {
+            let PeerUrlChange { from, to, .. } = self.correction(member)?;
+            let old = from.iter().filter_map(|url| host_of(url)).find(|host| !url_list::is_loopback(host))?;
+            let new = to.iter().find_map(|url| host_of(url))?;
+            (!url_list::has_host(&to, old)).then(|| Move {
+                from: old.to_owned(),
+                to: new.to_owned(),
+                is_new_address: true,
+            })
+        })
+    }
+
     /// Whether the member is to listen at an address that its host no longer has. One that it only advertises may be
     /// that of a NAT.
     fn has_lost(&self, member: &SurveyedMember<'_>, address: &str) -> bool {

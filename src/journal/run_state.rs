@@ -21,6 +21,8 @@ pub(crate) struct RunState {
     pub availability: Option<Answers>,
     /// The most members that a failed gate has found to have exited.
     pub most_exited: usize,
+    /// The members that did not respond after the last step.
+    pub down_at_end: Vec<MemberName>,
     members: Members,
     steps: BTreeMap<StepId, StepState>,
     attempts: Vec<Attempt>,
@@ -75,6 +77,7 @@ impl RunState {
             ending: None,
             availability: None,
             most_exited: 0,
+            down_at_end: Vec::new(),
             members: Members::new(&plan),
             steps: BTreeMap::new(),
             attempts: Vec::new(),
@@ -130,10 +133,8 @@ impl RunState {
                     answers.members.iter().map(|(name, measured)| (name.clone(), measured.errors)).collect();
             }
             Entry::RunEnded { ending } => self.ending = Some(ending.clone()),
-            Entry::StopRequested { .. }
-            | Entry::LockLost { .. }
-            | Entry::StallTooLong { .. }
-            | Entry::FellSilent { .. } => {}
+            Entry::FellSilent { members } => self.down_at_end = members.keys().cloned().collect(),
+            Entry::StopRequested { .. } | Entry::LockLost { .. } | Entry::StallTooLong { .. } => {}
         }
     }
 

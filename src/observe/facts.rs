@@ -58,6 +58,12 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
         account: setup.account.as_ref().map(|account| account.user.clone()),
         has_dynamic_account: missing_parts::has_dynamic_account(output),
         is_account_missing: missing_parts::is_account_missing(output),
+        unusable_programs: output
+            .unit
+            .iter()
+            .flat_map(|unit| unit.properties.all("UnusableProgram"))
+            .cloned()
+            .collect(),
         start_timeout: output.unit.as_ref().and_then(|unit| unit.properties.start_timeout()),
         peer_chain: certificates_in("peer-cert-file").unwrap_or_default(),
         pause: output.pause.clone(),

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::data_move::{MOVE_RECORD_FORMAT, MoveRecord};
-use crate::facts::inventory::{Device, DialOutcome, Elsewhere, Limit};
+use crate::facts::inventory::{DeniedFile, Device, DialOutcome, Elsewhere, Limit, Permission};
 use crate::observe::records::Record;
 use crate::observe::runtimes::{LaunchRecords, Managed, PodRecords, Unit};
 use crate::pki::{Certificate, KeyFacts};
@@ -151,6 +151,7 @@ pub struct DataDir {
     pub has_member: bool,
     /// The probing account cannot look into it.
     pub is_hidden: bool,
+    pub unwritable: Option<DeniedFile>,
     pub db: Option<Bytes>,
     pub newest_snap: Option<(Bytes, String)>,
     /// The content of that snapshot, if it is small.
@@ -496,6 +497,12 @@ impl DataDir {
                 self.owner = account(words.next(), id);
             }
             "hidden" => self.is_hidden = true,
+            "unwritable" => {
+                if let [account, owner, mode, path] = record.text.splitn(4, ' ').collect::<Vec<_>>()[..] {
+                    let [account, owner, mode, path] = [account, owner, mode, path].map(str::to_owned);
+                    self.unwritable = Some(DeniedFile { path, needs: Permission::Write, account, owner, mode });
+                }
+            }
             "has-member" => self.has_member = true,
             "db" => self.db = first.parse().ok().map(Bytes),
             "snap" => self.newest_snap = first.parse().ok().map(|size| (Bytes(size), rest.to_owned())),

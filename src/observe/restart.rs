@@ -27,8 +27,32 @@ pub fn facts(output: &ProbeOutput, setup: &Setup, config: Option<&str>, data: &D
         } else {
             None
         },
-        denied: if is_root { Vec::new() } else { denied(output, setup, config) },
+        denied: if is_root {
+            Vec::from_iter(binary_that_root_cannot_run(output, setup))
+        } else {
+            denied(output, setup, config).into_iter().chain(unwritable_data(output, process, data)).collect()
+        },
     }
+}
+
+fn binary_that_root_cannot_run(output: &ProbeOutput, setup: &Setup) -> Option<DeniedFile> {
+    let path = setup.binary.as_ref()?;
+    let file = output.binaries.get(path)?;
+    let is_executable = u32::from_str_radix(&file.mode, 8).ok()? & 0o111 != 0;
+    (!is_executable).then(|| DeniedFile {
+        path: path.clone(),
+        needs: Permission::Run,
+        account: "root".to_owned(),
+        owner: file.owner.clone(),
+        mode: file.mode.clone(),
+    })
+}
+
+fn unwritable_data(output: &ProbeOutput, process: Option<&Process>, data: &DataDirFacts) -> Option<DeniedFile> {
+    let file = output.data.get(&data.path)?.unwritable.as_ref()?;
+    // The unit's account may only start a container, and systemd itself gives a dynamic account its data.
+    let is_used = process?.user == file.account && !super::missing_parts::has_dynamic_account(output);
+    is_used.then(|| file.clone())
 }
 
 /// Returns the files with which the member connects to its peers, unless they have a fault of their own.

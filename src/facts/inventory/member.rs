@@ -60,7 +60,18 @@ pub struct DeniedFile {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Permission {
     Read,
+    Write,
     Run,
+}
+
+impl Permission {
+    pub(crate) fn verb(self) -> &'static str {
+        match self {
+            Self::Read => "read",
+            Self::Write => "write to",
+            Self::Run => "run",
+        }
+    }
 }
 
 /// The options that describe the cluster to a member without data. etcd ignores them otherwise, so quorate updates them

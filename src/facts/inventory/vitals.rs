@@ -25,6 +25,8 @@ pub(crate) struct Vitals {
     pub has_dynamic_account: bool,
     /// The host no longer has that account, even if the member still runs.
     pub is_account_missing: bool,
+    /// The programs that the unit of a running member would fail to run before etcd.
+    pub unusable_programs: Vec<String>,
     /// What its next start would lack.
     pub missing_parts: Vec<MissingPart>,
     /// How long systemd waits for the member's unit to become ready, if not forever.

@@ -412,7 +412,7 @@ catalogue! {
          start.",
         "Revert the option. To move the data, then change data_dir or wal-dir in the spec.";
     StartPermitted: "start-permitted", plan Refusal, drift Critical Unhealthy,
-        "A member's account must be able to execute its binary and read its config file.",
+        "A member's account must be able to run its programs, read its config file and write to its data.",
         "These count only at startup, so a running member would fail to come back from a restart.",
         "Fix the owner or mode of the file, or of a parent directory.";
     OptionsAtNextStart: "options-at-next-start", drift Critical Unhealthy,

@@ -2,7 +2,7 @@
 
 use super::comparison::Deviation;
 use super::{CauseKind, CureStep, DiagnosisInput, HostAction, names};
-use crate::facts::inventory::{DataDirFacts, Limit, MemberFacts, Permission};
+use crate::facts::inventory::{DataDirFacts, Limit, MemberFacts};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::url_list;
 use crate::facts::url_list::{LISTEN_CLIENT, LISTEN_PEER};
@@ -235,10 +235,7 @@ fn grant_access(facts: &MemberFacts, account: Option<&str>) -> Repair {
             format!("give {account} the access that the error names ({path} belongs to {owner}, and has mode {mode})");
         return Repair::new(HostAction::FixPermissions, text);
     };
-    let verb = match file.needs {
-        Permission::Read => "read",
-        Permission::Run => "run",
-    };
+    let verb = file.needs.verb();
     let text = format!(
         "let {} {verb} {}, which belongs to {} and has mode {}",
         file.account, file.path, file.owner, file.mode

@@ -207,6 +207,15 @@ is_mount_point() { # PATH, with links resolved
     WANTED=$1 awk '{ gsub(/\\040/, " ", $5) } $5 == ENVIRON["WANTED"] { found = 1; exit } END { exit !found }' /proc/self/mountinfo 2>/dev/null
 }
 
+# A process keeps the files that it has open, but its next start must be allowed to write to them.
+report_unwritable() { # DIRECTORY
+    for file in $(find "$1/member" -maxdepth 2 '(' -type d -o -name db -o -name '*.wal' ')' '(' ! -user "$account" -o ! -perm -200 ')' 2>/dev/null | head -n 8); do
+        denied -w "$file" || continue
+        emit unwritable "$account $(stat -c '%U %a' "$file" 2>/dev/null)" "$file"
+        break
+    done
+}
+
 report_data() {
     emit data "$1"
     # One stat call covers the directory, its database and its WAL files.
@@ -253,6 +262,7 @@ report_data() {
     done
     emit inodes "${inodes# }"
     [ -z "$db" ] || emit db "$db"
+    [ -z "$running" ] || [ "${account:-root}" = root ] || report_unwritable "$1"
     set +f
     newest='' before=''
     for file in "$1"/member/snap/*.snap; do

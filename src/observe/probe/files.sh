@@ -102,7 +102,7 @@ report_file() {
     esac
 }
 
-# denied -r|-x FILE: succeeds if the member's account cannot read or execute FILE. The test runs as that account, so
+# denied -r|-w|-x FILE: succeeds if the member's account lacks that access to FILE. The test runs as that account, so
 # parent directories and ACLs count too. If the test is not possible, it reports that and fails.
 denied() {
     [ "${account:-root}" != root ] && [ "$own_uid" = 0 ] || return 1

@@ -92,8 +92,12 @@ pub(crate) fn decide(
 
 /// Makes the checks of `restart` that show whether the member would start again.
 fn check_next_start(input: &Input<'_>, survey: &Survey<'_>, name: &MemberName, findings: &mut Findings) {
+    let Some(member) = survey.member(name) else { return };
     // The other tool may have installed another release already, and it starts the member with the files as they are.
-    let Some(version) = survey.member(name).and_then(|member| member.facts()?.binary.version.as_ref()) else { return };
+    let Some(version) = member.facts().and_then(|facts| facts.binary.version.as_ref()) else {
+        // A binary that cannot be run has no version.
+        return restart::check(member, findings);
+    };
     let mut cluster = Cluster { settings: BTreeMap::new(), version: version.clone(), ..input.cluster.clone() };
     cluster.rollout.settings = SettingsPolicy::Keep;
     let input = Input { cluster: &cluster, ..*input };

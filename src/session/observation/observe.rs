@@ -232,9 +232,12 @@ impl Observer<'_> {
         let survey = Survey::from_inventory(inventory);
         let each = survey.members.iter().filter_map(|member| {
             let name = member.view.name.clone();
-            let mismatch = locator.mismatch(member)?;
+            let (old, new) = match locator.mismatch(member) {
+                Some(mismatch) => (mismatch.live, mismatch.declared),
+                None => locator.new_address(member).map(|moved| (moved.from, moved.to))?,
+            };
             let host = hosts.get(&name)?.as_ref().ok()?;
-            Some(async move { (name, addresses::on_host(host, &mismatch.live, &mismatch.declared).await) })
+            Some(async move { (name, addresses::on_host(host, &old, &new).await) })
         });
         for (name, on_host) in join_all(each).await {
             inventory.addresses.entry(name).or_default().on_host = on_host;
@@ -247,7 +250,7 @@ impl Observer<'_> {
         let leader = survey.serving_in_cluster().find(|(_, etcd)| etcd.leader == Some(etcd.member_id));
         let Some(leader) = leader.and_then(|(view, _)| observation.clients.get(&view.name)) else { return };
         let absent = survey.members.iter().filter(|member| member.etcd().is_none_or(|etcd| etcd.leader.is_none()));
-        let each = absent.filter(|member| locator.moved(member).is_some()).map(async |member| {
+        let each = absent.filter(|member| locator.new_address(member).is_some()).map(async |member| {
             let name = member.view.name.clone();
             let host = hosts.get(&name)?.as_ref().ok()?;
             let facts = member.facts().filter(|facts| facts.data_dir.has_member)?;

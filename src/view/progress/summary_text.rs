@@ -203,7 +203,13 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 },
                 Kind::Membership => format!("has the declared members{}", changed_members(plan)),
             };
-            (Tone::Good, format!("Done in {took}: cluster {cluster} {what}."))
+            // A client's work needs only one member, and the sentence of a recovery counts those that are back.
+            let down = &summary.run.down_at_end;
+            if down.is_empty() || plan.kind.is_only_a_client() || plan.kind.recovers() {
+                return (Tone::Good, format!("Done in {took}: cluster {cluster} {what}."));
+            }
+            let down = listed(down.iter().map(MemberName::as_str));
+            (Tone::Warn, format!("Finished in {took}, with {down} still down: cluster {cluster} {what}."))
         }
         Some(Ending::Held { before }) => {
             let is_after_first =

@@ -1,5 +1,7 @@
 //! Changes a member's peer URLs in the member list, and checks that the others reach it there.
 
+use std::time::Duration;
+
 use super::{POLL_INTERVAL, Task};
 use crate::etcd::MemberRequest;
 use crate::execute::effects::{Performer, done};
@@ -99,19 +101,37 @@ pub(in crate::execute) async fn revert_unused(performer: &Performer<'_>, observe
         };
         let is_changed = observation.responding().any(|(_, etcd)| has_new_entry(etcd));
         let has_joined = observation.facts(name).is_some_and(|etcd| etcd.leader.is_some());
-        if !is_changed || has_joined || change.from.is_empty() {
+        if !is_changed || has_joined || change.from.is_empty() || keeps_running(performer, name).await {
             continue;
         }
         let peers = observation.responding().map(|(peer, _)| peer.clone()).filter(|peer| peer != name).collect();
         let old = change.from.join(", ");
         match task(performer, step, name, peers).set_urls(change.id, &change.from, &[], observer).await {
-            Ok(_) => performer.notice(format!("the member list has {name} at {old} again")),
+            Ok(_) => {
+                performer.notice(format!("the member list has {name} at {old} again"));
+                // Its supervisor would keep trying, and might bring it up beside the original, under the same ID.
+                if let Err(error) = performer.world.stop(name).await {
+                    performer.notice(error.problem().context(format!("{name} may still start at its new address")));
+                }
+            }
             Err(error) => {
                 performer
                     .notice(error.problem().context(format!("the member list cannot be given {old} for {name} again")));
             }
         }
     }
+}
+
+/// Whether one process of the member lasts. It may only be slow to catch up, for which it needs its new entry.
+async fn keeps_running(performer: &Performer<'_>, name: &MemberName) -> bool {
+    const LONGER_THAN_A_FAILED_START: Duration = Duration::from_secs(3);
+    let process = async || match performer.world.member(name).ok()?.runtime.is_running(Digest::Skip).await.ok()? {
+        MemberNow::Running(process) => Some((process.pid, process.started)),
+        MemberNow::Stopped => None,
+    };
+    let Some(first) = process().await else { return false };
+    performer.world.clock.sleep(LONGER_THAN_A_FAILED_START).await;
+    process().await == Some(first)
 }
 
 pub(in crate::execute) async fn check_after_restart(

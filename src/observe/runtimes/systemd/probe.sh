@@ -30,6 +30,14 @@ find_unread_drop_ins() {
     set -f
 }
 
+# Appends to $unit_state the programs that cannot be run, neither on the host nor among the unit's own mounts.
+find_unusable_programs() { # PATHS
+    for file in $1; do
+        case $file in *%*) continue ;; esac
+        [ -x "$file" ] || [ -x "/proc/$main_pid/root$file" ] || unit_state=${unit_state}UnusableProgram=$file$nl
+    done
+}
+
 # Before version 233, systemd expands the specifiers in a command when it runs the command, and shows them unexpanded. This adds the
 # values that do not follow from the unit's name to $unit_state.
 find_specifiers() {
@@ -73,7 +81,7 @@ report_unit() {
         -p NeedDaemonReload -p Type -p Restart -p FragmentPath -p DropInPaths -p TimeoutStartUSec -p TimeoutStopUSec -p User \
         -p DynamicUser -p ControlGroup -p Group -p SupplementaryGroups -p RequiredBy -p BoundBy -p ConsistsOf \
         -p RuntimeDirectory -p StateDirectory -p CacheDirectory -p LogsDirectory -p ConfigurationDirectory \
-        -p WorkingDirectory -p ExecStart -p EnvironmentFiles -p Environment -- "$name" 2>/dev/null)
+        -p WorkingDirectory -p ExecStartPre -p ExecStart -p EnvironmentFiles -p Environment -- "$name" 2>/dev/null)
     [ -n "$show" ] || return 0
     # The one-time arguments of an interrupted run are not the member's configuration. The next start removes them.
     own=/run/systemd/system/$name.d/zz-quorate-joining.conf.own
@@ -87,6 +95,7 @@ report_unit() {
     environment=
     exec_words=
     direct_dependents=
+    first_programs=
     for line in $show; do
         case $line in
             Environment=) continue ;;
@@ -101,6 +110,11 @@ report_unit() {
             RequiredBy=* | BoundBy=* | ConsistsOf=*)
                 split "${line#*=}"
                 direct_dependents=$direct_dependents$words
+                continue
+                ;;
+            'ExecStartPre={ path=/'*' ; ignore_errors=no '*)
+                start=${line#*path=}
+                first_programs=$first_programs${start%% ; *}$nl
                 continue
                 ;;
             # Keep only these properties, because an environment value could span several lines.
@@ -159,6 +173,7 @@ report_unit() {
     [ -z "$direct_dependents" ] || find_dependents "$direct_dependents"
     [ -z "$files" ] || find_unread_drop_ins
     case $exec_words in *%*) find_specifiers ;; esac
+    [ -z "$main_pid" ] || [ "$own_uid" != 0 ] || find_unusable_programs "$first_programs"
     # A number needs no account.
     case $account in
         root | *%*) ;;

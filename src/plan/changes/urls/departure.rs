@@ -7,9 +7,15 @@ use crate::plan::base::findings::Findings;
 use crate::plan::rules::PlanRule;
 use crate::units::{Problem, fix, quorate};
 
-pub(super) fn check(locator: Locator<'_>, survey: &Survey<'_>, findings: &mut Findings) {
-    for member in &survey.members {
-        let (Some(moved), Some(entry)) = (locator.moved(member), locator.entry(member)) else { continue };
+/// Checks the members whose entry in the member list the plan changes.
+pub(super) fn check(
+    locator: Locator<'_>,
+    survey: &Survey<'_>,
+    is_changed: impl Fn(&SurveyedMember<'_>) -> bool,
+    findings: &mut Findings,
+) {
+    for member in survey.members.iter().filter(|member| is_changed(member)) {
+        let (Some(moved), Some(entry)) = (locator.new_address(member), locator.entry(member)) else { continue };
         let name = &member.view.name;
         let data = locator.inventory.addresses.get(name).and_then(|addresses| addresses.moved_data);
         let replace = quorate!("apply", format!("-replace={name}"));
@@ -53,8 +59,13 @@ fn runs_at_old_address(
     let is_reached = outcomes.contains(&DialOutcome::Reached);
     let was_dialed = outcomes.iter().any(|outcome| *outcome != DialOutcome::NotTried);
 
-    // A process on a host with both addresses answers at the old one itself.
-    if member.has_process() && locator.on_host(member) != HostAddresses::OnlyDeclared {
+    // A process on a host with both addresses answers at the old one itself. One that keeps crashing answers nowhere.
+    let may_answer_itself = match locator.on_host(member) {
+        HostAddresses::OnlyDeclared => false,
+        HostAddresses::Unknown => member.etcd().is_some(),
+        HostAddresses::BothOnOneInterface | HostAddresses::OnSeparateInterfaces => member.has_process(),
+    };
+    if may_answer_itself {
         return false;
     }
     match (was_dialed, are_connections_known) {

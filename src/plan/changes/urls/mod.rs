@@ -61,10 +61,9 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Optio
     let edits = edit::all(input, wanted, &mut findings);
     edit::check_allowed(locator, &edits, &mut findings);
     shared_port::check_edits(stage, input.cluster, &edits, &mut findings);
-    if stage == Some(UrlChange::Addresses) {
-        departure::check(locator, &survey, &mut findings);
-    }
     let pass = Pass::new(input, &survey, edits);
+    let is_changed = |member: &SurveyedMember<'_>| stage == Some(UrlChange::Addresses) || pass.update(member).is_some();
+    departure::check(locator, &survey, is_changed, &mut findings);
     let moves_down = pass.down.iter().filter(|member| pass.update(member).is_some()).count();
     if !pass.has_quorum && moves_down > 1 {
         refuse_without_quorum(locator, &survey)?;

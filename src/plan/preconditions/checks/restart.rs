@@ -1,7 +1,7 @@
 //! Checks that a member would restart with its current data and configuration, whichever binary it gets.
 
 use crate::facts::inventory::BOOTSTRAP_OPTIONS;
-use crate::facts::inventory::{DeniedFile, MemberFacts, OptionFact, Permission};
+use crate::facts::inventory::{DeniedFile, MemberFacts, OptionFact};
 use crate::facts::settings::SettingsKind;
 use crate::facts::surroundings::RunnerState;
 use crate::facts::survey::SurveyedMember;
@@ -24,6 +24,13 @@ pub fn check(member: &SurveyedMember<'_>, findings: &mut Findings) {
                 format!("the account {account} does not exist"),
             )
             .fix(format!("create it again, with the number that owns {}", facts.data_dir.path)),
+        );
+    }
+    for program in member.host().into_iter().flat_map(|host| &host.vitals.unusable_programs) {
+        findings.rule(PlanRule::StartPermitted).member(member.view).refuse(
+            Problem::observed(format!("its unit runs {program} before etcd, but that is missing or not executable"))
+                .expected("every ExecStartPre of a member's unit must succeed, or it fails to restart")
+                .fix("install that program, or remove the line and run `systemctl daemon-reload`"),
         );
     }
     for untried in member.host().into_iter().flat_map(|host| &host.vitals.untried) {
@@ -138,16 +145,13 @@ fn refuse_data_dir_change(member: &SurveyedMember<'_>, seen: &str, findings: &mu
 
 fn refuse_denied(member: &SurveyedMember<'_>, file: &DeniedFile, findings: &mut Findings) {
     let DeniedFile { path, needs, account, owner, mode } = file;
-    let verb = match needs {
-        Permission::Read => "read",
-        Permission::Run => "run",
-    };
+    let verb = needs.verb();
     findings.rule(PlanRule::StartPermitted).member(member.view).refuse(
         Problem::observed(format!(
             "the account {account}, which runs {member}, cannot {verb} {path} (owner {owner}, mode {mode}; a parent \
              directory may also deny access)"
         ))
-        .expected("a member must be able to run its binary and read its config file, or it fails to restart")
+        .expected("a member must be able to run its binary, read its config file and write to its data, or it fails to restart")
         .fix(format!("allow {account} to {verb} the file (chmod, chown), then plan again")),
     );
 }

@@ -29,6 +29,14 @@ sed -i s/10.77.0.13/10.77.0.14/ "$SPEC/cluster.hcl"
 wait_for 30 "the cluster is healthy" lab_etcdctl endpoint health
 refused_with "still runs at 10.77.0.13"
 
+log "the copy was given its new URLs by hand, and keeps crashing"
+on_host h4 'sed -i s/10.77.0.13/10.77.0.14/g /etc/systemd/system/etcd.service && mkdir /etc/systemd/system/etcd.service.d &&
+  printf "[Service]\nRestart=always\nRestartSec=1\nEnvironment=ETCD_ELECTION_TIMEOUT=1\n" >/etc/systemd/system/etcd.service.d/gate.conf &&
+  systemctl daemon-reload && systemctl --no-block start etcd'
+refused_with "still runs at 10.77.0.13"
+on_host h4 'systemctl stop etcd && rm -r /etc/systemd/system/etcd.service.d && sed -i s/10.77.0.14/10.77.0.13/g /etc/systemd/system/etcd.service &&
+  systemctl daemon-reload'
+
 log "it has stopped, but has got further than its copy"
 host_etcdctl h3 put fruit apple >/dev/null
 leader=$(host_etcdctl h1 endpoint status -w json | jq '.[0].Status | .leader == .header.member_id')
@@ -40,11 +48,12 @@ refused_with "raft entries that h3 has acknowledged"
 
 log "the copy is current, but does not start"
 copy_to_h4
-on_host h4 'mkdir -p /etc/systemd/system/etcd.service.d && printf "[Service]\nExecStartPre=/usr/bin/test -e /root/may-start\n" >/etc/systemd/system/etcd.service.d/gate.conf &&
+on_host h4 'mkdir -p /etc/systemd/system/etcd.service.d && printf "[Service]\nRestart=always\nExecStartPre=/usr/bin/test -e /root/may-start\n" >/etc/systemd/system/etcd.service.d/gate.conf &&
   systemctl daemon-reload'
 run_expect 1 quorate apply -auto-approve
 assert_contains "$OUT$ERR" "the member list has h3 at http://10.77.0.13:2380 again"
 assert_eq "$(listed peerURLs)" "$old_urls" "the peer URLs after the failure"
+assert_fails 1 "the copy keeps trying to start" on_host h4 'systemctl show -P ActiveState etcd | grep -x -e active -e activating'
 
 log "the same command finishes"
 on_host h4 touch /root/may-start
