@@ -56,6 +56,9 @@ mod site;
 mod spec;
 mod state;
 mod store;
+#[cfg(any(test, feature = "sim", feature = "fuzz"))]
+#[cfg_attr(not(test), allow(dead_code))]
+mod testing;
 mod units;
 mod view;
 mod watch;

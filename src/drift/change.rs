@@ -119,8 +119,8 @@ mod tests {
     use super::*;
     use crate::drift::muting::RunScope;
     use crate::drift::tests::scenario;
-    use crate::plan::testing::name;
     use crate::plan::tests::builders::{Situation, healthy};
+    use crate::testing::name;
 
     fn drift(situation: Situation) -> Drift {
         scenario(situation).drift()

@@ -146,7 +146,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::plan::testing::{KNOWLEDGE, version};
+    use crate::testing::{KNOWLEDGE, version};
 
     fn entry(key: &str, value: &str, yaml_type: &'static str) -> Entry {
         Entry { key: key.to_owned(), value: value.to_owned(), yaml_type }

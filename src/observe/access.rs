@@ -394,7 +394,7 @@ mod tests {
 
     #[test]
     fn http_may_have_a_dedicated_port() {
-        let cluster = crate::plan::testing::cluster("3.5.33", &["m1".to_owned()]);
+        let cluster = crate::testing::cluster("3.5.33", &["m1".to_owned()]);
         let member = &cluster.members[0];
         let target = dial_target(&parse("http://10.0.0.1:2379").unwrap(), "m1".to_owned());
         let endpoints = |urls: &[(&str, &str)]| {
@@ -422,7 +422,7 @@ mod tests {
 
         let certificate_for = |option: &str, server_only| CertificateFacts { server_only, ..certificate(option, &[]) };
         let paths_used = |peers_server_only| {
-            let mut facts = crate::plan::testing::member_facts(1, "3.1.20");
+            let mut facts = crate::testing::member_facts(1, "3.1.20");
             for option in ["cert-file", "key-file", "peer-cert-file", "peer-key-file"] {
                 let name = option.to_owned();
                 let value = format!("/pki/{option}");

@@ -59,7 +59,7 @@ pub fn config(text: &str) {
     match config_file::parse(text) {
         Ok(entries) => {
             assert!(entries.len() <= 2000);
-            let knowledge = &crate::plan::testing::KNOWLEDGE;
+            let knowledge = &crate::testing::KNOWLEDGE;
             assert_secrets_hidden(
                 &Sources::default().options(Some(config_file::options(&entries, None, knowledge)), knowledge),
             );
@@ -102,7 +102,7 @@ pub fn unit([properties, exec, variables, file]: [&str; 4]) {
 
 /// Parses a command line and an environment.
 pub fn command_line(args: &[String], environment: &[(String, String)]) {
-    let knowledge = &crate::plan::testing::KNOWLEDGE;
+    let knowledge = &crate::testing::KNOWLEDGE;
     let sources = Sources { args: args.to_vec(), environment: environment.to_vec() };
     for version in [None, Some(&Version::new(3, 2, 32))] {
         let _ = sources.config_file(version, knowledge);

@@ -45,7 +45,7 @@ impl From<&Fact> for RuleId {
 mod tests {
     use super::*;
     use crate::knowledge::FactKind;
-    use crate::plan::testing::KNOWLEDGE;
+    use crate::testing::KNOWLEDGE;
 
     #[test]
     fn every_name_identifies_one_rule_and_no_fact() {

@@ -30,10 +30,10 @@ use crate::sim::journal::{SimJournal, SimProbe};
 use crate::sim::mutation::Mutation;
 use crate::sim::render::{ARCH, BINARY, DATA_DIR, number_of};
 use crate::sim::replacement_files::run_id;
-use crate::sim::scenario::KNOWLEDGE;
 use crate::sim::truth::Truth;
 use crate::sim::world::{MAX_MEMBERS, MemberNo, TICK, World};
 use crate::spec::model::Member;
+use crate::testing::KNOWLEDGE;
 use crate::units::Sha256;
 
 /// A run that takes longer than this many virtual milliseconds is stuck.

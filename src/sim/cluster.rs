@@ -2,8 +2,8 @@
 
 use crate::sim::member::Member;
 use crate::sim::raft::{Payload, VERSION_CHECK_INTERVAL};
-use crate::sim::scenario::KNOWLEDGE;
 use crate::sim::world::{MemberNo, TICK, World};
+use crate::testing::KNOWLEDGE;
 use crate::units::Minor;
 
 /// The interval in ticks at which a member compares its storage version with the cluster version.

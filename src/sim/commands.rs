@@ -14,7 +14,7 @@ use crate::plan::rules::PlanRule;
 use crate::plan::{Creation, Input};
 use crate::runtime::Templates;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
-use crate::sim::scenario::KNOWLEDGE;
+use crate::testing::KNOWLEDGE;
 use crate::units::MemberName;
 
 /// The planner's decision.

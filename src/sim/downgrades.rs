@@ -2,6 +2,7 @@
 //! the operator may reverse the declaration halfway, more than once.
 
 use crate::facts::settings::SettingsChange;
+use crate::sim::choices::Choice;
 use crate::sim::controller::{Applied, Halt, Sim};
 use crate::sim::settings::will_accept_cluster_version;
 use crate::sim::world::{MemberNo, ReleaseNo, TICK, World};
@@ -21,7 +22,7 @@ impl Sim {
             }
             let pause = self.world.rng.between(1, 200) * TICK;
             self.world.advance(pause);
-            if self.world.rng.percent(35) {
+            if self.world.rng.chance(Choice::Reverses, 35) {
                 self.declare(if self.world.declared == lowest { highest } else { lowest });
             }
         }

@@ -1,6 +1,8 @@
 //! Fault injection. Each fault occurs once, at or some time after a controller instruction that the seed chooses, so
 //! that every phase of a run is covered. `heal` ends all faults.
 
+use serde::{Deserialize, Serialize};
+
 use crate::sim::member::Behavior;
 use crate::sim::rng::Rng;
 use crate::sim::world::{MAX_MEMBERS, MemberNo, ReleaseNo, TICK, World};
@@ -14,7 +16,7 @@ const MAX_DURATION: u64 = 90_000;
 /// The chance of an outage at each effect of a membership change, while any are left.
 const OUTAGE_PERCENT: u64 = 25;
 
-#[derive(Debug, Clone, Copy, PartialEq)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub enum FaultKind {
     HostReboots {
         takes: u64,
@@ -44,9 +46,8 @@ pub enum FaultKind {
     VoterAdded,
     LearnerAdded,
     PeerUrlChanged,
-    Alarm {
-        kind: &'static str,
-    },
+    NoSpaceAlarm,
+    CorruptAlarm,
     VersionHidden {
         duration: u64,
     },
@@ -83,12 +84,13 @@ pub enum FaultKind {
     SecondController,
 }
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub struct Fault {
     pub kind: FaultKind,
     pub member: MemberNo,
     at_instruction: u32,
     delay: u64,
+    #[serde(skip)]
     due: Option<u64>,
 }
 
@@ -112,7 +114,7 @@ pub fn draw(rng: &mut Rng, members: usize, new: ReleaseNo) -> Fault {
         13 => FaultKind::VoterAdded,
         14 => FaultKind::LearnerAdded,
         15 => FaultKind::PeerUrlChanged,
-        16 => FaultKind::Alarm { kind: rng.pick(&["NOSPACE", "CORRUPT"]) },
+        16 => rng.pick(&[FaultKind::NoSpaceAlarm, FaultKind::CorruptAlarm]),
         17 => FaultKind::VersionHidden { duration },
         18 | 19 => FaultKind::SlowFollower { duration },
         20 => FaultKind::Mute { duration },
@@ -223,7 +225,8 @@ impl World {
             FaultKind::VoterAdded => self.added_voters += 1,
             FaultKind::LearnerAdded => self.added_learners += 1,
             FaultKind::PeerUrlChanged => self.moved[no] = true,
-            FaultKind::Alarm { kind } => self.alarm = Some((no, kind)),
+            FaultKind::NoSpaceAlarm => self.alarm = Some((no, "NOSPACE")),
+            FaultKind::CorruptAlarm => self.alarm = Some((no, "CORRUPT")),
             FaultKind::VersionHidden { duration } => self.version_hidden_until[no] = now + duration,
             FaultKind::SlowFollower { duration } => self.slow_until[no] = now + duration,
             FaultKind::Mute { duration } => self.mute_until[no] = now + duration,

@@ -1,5 +1,7 @@
 //! A member and its host: its files, its process, and how its binaries will behave.
 
+use serde::{Deserialize, Serialize};
+
 use crate::sim::member_list::member_id;
 use crate::sim::raft::{Data, Node};
 use crate::sim::replacement_files::ReplacementFiles;
@@ -9,7 +11,7 @@ use crate::sim::world::ReleaseNo;
 use crate::units::{MemberId, MemberName, RaftIndex};
 
 /// What a binary does when it is started.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Behavior {
     Healthy,
     /// Logs an error and exits.

@@ -1,21 +1,25 @@
 //! The trials that add, remove and replace members. Faults occur, controllers die, and the operator repeats the same
 //! command.
 
+use serde::{Deserialize, Serialize};
+
 use crate::journal::Ending;
 use crate::plan::model::Refusal;
 use crate::sim::Work;
+use crate::sim::choices::Choice;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::faults::FaultKind;
 use crate::sim::member::{Declared, Member};
 use crate::sim::member_list::{address, peer_url};
 use crate::sim::raft::Data;
+use crate::sim::rng::Rng;
 use crate::sim::scenario::{declared_member, name};
 use crate::sim::world::{MAX_MEMBERS, MemberNo, TICK};
 use crate::spec::model::{Ownership, Runtime};
 use crate::units::MemberName;
 
 /// The state of a member that is to be removed or replaced.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Condition {
     Healthy,
     Stopped,
@@ -47,13 +51,14 @@ impl Sim {
         self.world.changes_members = true;
         self.scenario.cluster.rollout.hold_before = None;
         if let Runtime::Systemd(systemd) = &mut self.scenario.cluster.runtime
-            && self.world.rng.percent(40)
+            && self.world.rng.chance(Choice::IsManaged, 40)
         {
             systemd.ownership = Ownership::Managed;
         }
         // An upgrade may have to edit the options.
         let is_adopted = !self.scenario.cluster.runtime.is_managed();
-        let has_config_files = is_adopted && self.world.releases.len() == 1 && self.world.rng.percent(50);
+        let has_config_files =
+            is_adopted && self.world.releases.len() == 1 && self.world.rng.chance(Choice::HasConfigFiles, 50);
         self.world.log(|_| format!("{:?}, config files: {has_config_files}", self.scenario.cluster.runtime));
         let peers: Vec<String> =
             (0..self.world.members.len()).map(|no| format!("{}={}", name(no), peer_url(no))).collect();
@@ -77,22 +82,28 @@ impl Sim {
         let min_members = if self.world.releases.len() > 1 || !self.world.releases[0].learners { 3 } else { 1 };
         let mut untouched: Vec<MemberNo> = (0..founders).collect();
         let mut may_fail = (founders - 1) / 2;
-        let second =
-            self.world.rng.pick(&[None, None, None, Some(work), Some(work), Some(Work::Add), Some(Work::Remove)]);
+        let seconds = [None, None, None, Some(work), Some(work), Some(Work::Add), Some(Work::Remove)];
+        let second = self.world.rng.choose(Choice::SecondChange, |rng| rng.pick(&seconds));
         for kind in [Some(work), second].into_iter().flatten() {
             let is_too_small = kind == Work::Remove && self.scenario.cluster.members.len() <= min_members;
             if kind == Work::Add || is_too_small || untouched.len() == 1 {
                 self.add_host(name(self.world.members.len()));
                 continue;
             }
-            let no = untouched.swap_remove(self.world.rng.index(untouched.len()));
+            let index = self.world.rng.choose(Choice::ChangedMember, |rng| rng.index(untouched.len()));
+            let no = untouched.swap_remove(index);
             let failures = [Condition::Stopped, Condition::DataLost, Condition::HostGone];
-            let fails = may_fail > 0 && self.world.rng.percent(60);
-            let condition = if fails { self.world.rng.pick(&failures) } else { Condition::Healthy };
+            let fails = may_fail > 0 && self.world.rng.chance(Choice::MemberFails, 60);
+            let condition = if fails {
+                self.world.rng.choose(Choice::Condition, |rng| rng.pick(&failures))
+            } else {
+                Condition::Healthy
+            };
             may_fail -= usize::from(fails);
             self.put_in_condition(no, condition);
             let name = self.world.members[no].name.clone();
-            let moves = condition == Condition::HostGone || (fails && self.world.rng.percent(25));
+            let moves =
+                condition == Condition::HostGone || (fails && self.world.rng.chance(Choice::MovesToNewHost, 25));
             if kind == Work::Remove {
                 self.declare_absent(no);
                 continue;
@@ -161,11 +172,12 @@ impl Sim {
         // The model identifies a member by its host, and only a controller installs a binary there.
         world.faults.retain(|fault| !matches!(fault.kind, FaultKind::PeerUrlChanged | FaultKind::FileReplaced { .. }));
         if !world.faults.is_empty() {
-            world.outages = world.rng.below(3);
+            world.outages = world.rng.choose(Choice::Outages, |rng| rng.below(3));
         }
         for fault in &mut world.faults {
-            if !changing.is_empty() && world.rng.percent(35) {
-                fault.member = world.rng.pick(&changing);
+            let aim = |rng: &mut Rng| (!changing.is_empty() && rng.percent(35)).then(|| rng.pick(&changing));
+            if let Some(target) = world.rng.choose(Choice::FaultTarget, aim) {
+                fault.member = target;
             }
         }
     }

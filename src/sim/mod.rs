@@ -12,6 +12,7 @@
 mod aborts;
 mod backups;
 mod bridge;
+mod choices;
 mod cluster;
 mod commands;
 mod controller;
@@ -59,10 +60,13 @@ pub use mutation::Mutation;
 pub use scenario::Weather;
 pub use sleep::{Meanwhile, Sleep};
 
+use serde::{Deserialize, Serialize};
+
 use crate::journal::Ending;
 use crate::plan::commands::restore::Begin;
 use crate::plan::model::Refusal;
 use crate::sim::aborts::Claims;
+use crate::sim::choices::{Choice, Choices, StoredScenario};
 use crate::sim::controller::{Command, Halt, Sim};
 use crate::sim::member::Behavior;
 use crate::sim::past_runs::PastRuns;
@@ -73,7 +77,7 @@ use crate::units::Version;
 const MAX_ATTEMPTS: usize = 8;
 
 /// The operation that a trial simulates. The same seed gives a different history for each.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Work {
     #[default]
     Upgrade,
@@ -101,6 +105,8 @@ pub enum Work {
 #[derive(Debug, Clone, Copy)]
 pub struct Trial {
     pub seed: u64,
+    /// The choices of a stored scenario, which replace those of the seed.
+    pub choices: Option<&'static Choices>,
     pub weather: Weather,
     pub mutation: Option<Mutation>,
     /// Whether to record the history, which is slower.
@@ -130,12 +136,14 @@ pub struct Report {
     pub refused: Vec<String>,
     #[cfg_attr(not(test), expect(dead_code, reason = "only the tests read it"))]
     pub abort_claims: Claims,
+    pub choices: Choices,
 }
 
 impl Trial {
     pub fn new(seed: u64) -> Self {
         Self {
             seed,
+            choices: None,
             weather: Weather::Rough,
             mutation: None,
             history: false,
@@ -158,8 +166,7 @@ impl Trial {
     }
 
     pub fn run(self) -> Report {
-        let (scenario, world) = scenario::draw(self.seed, self.weather, self.history, self.work);
-        let mut scenario = scenario;
+        let (mut scenario, world) = scenario::draw(&self);
         if self.dies_at.is_some() || self.raises_no_space {
             scenario.crash_points = vec![self.dies_at];
         }
@@ -204,7 +211,16 @@ impl Trial {
             history: sim.world.history.lines().to_vec(),
             refused,
             abort_claims: sim.abort_claims.unwrap_or_default(),
+            choices: sim.world.rng.choices.made,
         }
+    }
+
+    /// Returns the line for `regressions.jsonl` that repeats this trial.
+    pub fn to_stored(self) -> String {
+        let Self { work, weather, seed, checks_aborts, .. } = self;
+        let stored =
+            StoredScenario { work, weather, seed, checks_aborts, history_has: None, choices: self.run().choices };
+        serde_json::json!(stored).to_string()
     }
 }
 
@@ -226,7 +242,7 @@ impl Sim {
                 return refusals.iter().map(|refusal| refusal.rule.to_string()).collect();
             }
         }
-        if self.world.rng.percent(30) {
+        if self.world.rng.chance(Choice::GoesOnAfterwards, 30) {
             self.restore_points();
         }
         Vec::new()

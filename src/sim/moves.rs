@@ -1,5 +1,6 @@
 //! The trials that give members other peer URLs on their hosts. Two members are connected if either can dial the other.
 
+use crate::sim::choices::Choice;
 use crate::sim::controller::{Command, Sim};
 use crate::sim::member_list::{moved_peer_url, peer_url};
 use crate::sim::world::{MemberNo, TICK, World};
@@ -35,7 +36,7 @@ impl Sim {
             let settings = &mut self.world.members[no].settings;
             settings.is_config_file = false;
             settings.text.push_str(&format!("--listen-peer-urls={}\n", peer_url(no)));
-            if no == 0 || self.world.rng.percent(70) {
+            if no == 0 || self.world.rng.chance(Choice::GetsNewUrl, 70) {
                 self.scenario.cluster.members[no].peer_url = Some(moved_peer_url(no));
             }
         }

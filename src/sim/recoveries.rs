@@ -7,6 +7,7 @@ use crate::plan::commands::recover::RecoveryRequest;
 use crate::plan::model::{Kind, MembershipChange, Operation, Plan};
 use crate::plan::preconditions::needs::{Proof, ProofVerdict};
 use crate::runtime::TrialOutcome;
+use crate::sim::choices::Choice;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::member::Declared;
 use crate::sim::member_list::ListChange;
@@ -102,30 +103,35 @@ impl Sim {
         let founders = self.world.members.len();
         let quorum = self.world.quorum();
         let mut order: Vec<MemberNo> = (0..founders).collect();
-        order.rotate_left(self.world.rng.index(founders));
-        let failing = founders - quorum + 1 + self.world.rng.index(quorum);
+        order.rotate_left(self.world.rng.choose(Choice::FirstToFail, |rng| rng.index(founders)));
+        let failing = self.world.rng.choose(Choice::FailingMembers, |rng| founders - quorum + 1 + rng.index(quorum));
         let failed = &order[..failing];
         let keeps_data = order[founders - 1];
-        if failing >= quorum && failing < founders && self.world.rng.percent(25) {
+        if failing >= quorum && failing < founders && self.world.rng.chance(Choice::HasHiddenQuorum, 25) {
             self.try_beside_hidden_quorum(failed)?;
         }
-        self.world.deaf_until[keeps_data] = self.world.now + self.world.rng.pick(&[0, 0, 50 * TICK]);
+        let deaf_for = self.world.rng.choose(Choice::SurvivorDeafFor, |rng| rng.pick(&[0, 0, 50 * TICK]));
+        self.world.deaf_until[keeps_data] = self.world.now + deaf_for;
         for &no in failed {
             let conditions =
                 [Condition::Stopped, Condition::DataLost, Condition::Damaged, Condition::HostGone, Condition::HostGone];
-            let condition = if no == keeps_data { Condition::Stopped } else { self.world.rng.pick(&conditions) };
+            let condition = if no == keeps_data {
+                Condition::Stopped
+            } else {
+                self.world.rng.choose(Choice::Condition, |rng| rng.pick(&conditions))
+            };
             self.let_time_pass(15);
             self.put_in_condition(no, condition);
             if condition == Condition::HostGone {
                 self.recovery.lost.push(self.world.members[no].name.clone());
-                match self.world.rng.below(4) {
+                match self.world.rng.choose(Choice::LostMemberEdit, |rng| rng.below(4)) {
                     0 => self.declare_absent(no),
                     1 | 2 if self.world.members.len() < MAX_MEMBERS => self.move_to_new_host(no),
                     _ => {}
                 }
             }
         }
-        if self.world.rng.percent(15) {
+        if self.world.rng.chance(Choice::NamesSurvivor, 15) {
             self.recovery.from = Some(self.world.members[keeps_data].name.clone());
         }
         self.world.advance(50 * TICK);

@@ -2,10 +2,11 @@
 //! show the true state of everything that is reachable, and the rest is unknown.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
 
 use crate::facts::inventory::{
-    Alarm, BinaryFacts, DataDirFacts, Device, Elsewhere, EtcdFacts, EtcdProcess, HashKv, HostFacts, Inventory,
-    ListedMember, ListedMembers, MemberFacts, MemberView, NextStart, Observed, RollbackPointFacts, SnapFile, UnitFacts,
+    Alarm, BinaryFacts, DataDirFacts, Device, EtcdFacts, EtcdProcess, HashKv, HostFacts, Inventory, ListedMember,
+    ListedMembers, MemberFacts, MemberView, NextStart, Observed, RollbackPointFacts, SnapFile, UnitFacts,
 };
 use crate::facts::log_end::LogEnd;
 use crate::sim::member::{Declared, Member, Point};
@@ -16,6 +17,7 @@ use crate::sim::scenario::DATA_SIZE;
 use crate::sim::settings::{CONFIG_FILE, bypasses_config_file};
 use crate::sim::world::{MemberNo, World};
 use crate::spec::model::{Cluster, Runtime};
+use crate::testing;
 use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Sha256, Timestamp, Version};
 
 /// The first id for members that are added externally.
@@ -24,6 +26,10 @@ const ADDED: u64 = 0xdead_0000;
 pub const ARCH: &str = "amd64";
 pub const BINARY: &str = "/usr/bin/etcd";
 pub const DATA_DIR: &str = "/var/lib/etcd";
+
+/// Supplies the facts that the model does not have.
+static TEMPLATE: LazyLock<Inventory> = LazyLock::new(|| testing::inventory(&[TEMPLATE_RELEASE]));
+const TEMPLATE_RELEASE: &str = "3.5.33";
 
 /// Caches what does not change between observations.
 #[derive(Default)]
@@ -113,37 +119,15 @@ fn refresh(world: &World, no: MemberNo, facts: &mut EtcdFacts) {
     }
 }
 
-fn etcd(world: &World, no: MemberNo, members: ListedMembers) -> EtcdFacts {
+fn etcd(world: &World, no: MemberNo, members: &ListedMembers) -> EtcdFacts {
     let member = &world.members[no];
     let release = &world.releases[member.runs().unwrap_or(0)];
     let mut facts = EtcdFacts {
         member_id: member.id,
         cluster_id: cluster_id(member.data.cluster),
-        server_version: release.version.clone(),
-        cluster_version: None,
-        storage_version: None,
-        downgrade_to: None,
-        unhealthy: None,
-        leader: None,
-        raft_term: None,
-        raft_index: None,
-        raft_applied_index: None,
-        revision: None,
-        db_size: release.v3.then(|| Bytes::mebi(41)),
-        db_size_in_use: None,
         is_learner: world.seat_in(&member.data.applied().list, no).is_some_and(|seat| seat.is_learner),
-        members,
-        alarms: Vec::new(),
-        v2_others: Vec::new(),
-        v2_keys: release.v2.then_some(if release.v3 { 0 } else { 1_204 }),
-        v2_size: None,
-        v3_keys: release.v3.then_some(12_000),
         hash_kv: None,
-        watch_streams: None,
-        auth_enabled: Some(false),
-        denied: None,
-        denied_hints: Vec::new(),
-        metrics: Some(Default::default()),
+        ..testing::etcd_facts(no + 1, members, &release.version.to_string())
     };
     refresh(world, no, &mut facts);
     facts
@@ -166,7 +150,7 @@ impl Renderer {
     /// What a member reports about itself.
     pub fn answer(&mut self, world: &World, no: MemberNo) -> Observed<EtcdFacts> {
         if world.responds(no) {
-            Observed::Known(etcd(world, no, self.members(world, no)))
+            Observed::Known(etcd(world, no, &self.members(world, no)))
         } else {
             Observed::Unknown { why: unreachable_reason(world, no) }
         }
@@ -178,7 +162,7 @@ impl Renderer {
         let view = |no: MemberNo| {
             let member = &world.members[no];
             let etcd = if world.responds(no) {
-                let mut facts = etcd(world, no, self.members(world, no));
+                let mut facts = etcd(world, no, &self.members(world, no));
                 facts.hash_kv = hashes.get(no).copied().flatten();
                 Observed::Known(facts)
             } else {
@@ -192,26 +176,16 @@ impl Renderer {
             MemberView {
                 name: member.name.clone(),
                 host_label: format!("host of {}", member.name),
-                failure: crate::facts::inventory::Failure::default(),
-                pod: None,
-                is_external: false,
                 host,
                 etcd,
+                ..TEMPLATE.members[0].clone()
             }
         };
         let declared = cluster.members.iter().chain(&cluster.absent);
         Inventory {
-            has_compared_snapshots: false,
-            places_here: Vec::new(),
-            addresses: Default::default(),
-            progress: None,
-            running_absent: Vec::new(),
-            kubeadm: None,
-            listed_elsewhere: Default::default(),
-            identity: None,
-            auth: None,
             taken_at: Timestamp::EPOCH,
             members: declared.filter_map(|member| number_of(world, &member.name)).map(view).collect(),
+            ..testing::inventory(&[])
         }
     }
 }
@@ -263,52 +237,27 @@ fn host(world: &World, no: MemberNo, runtime: &Runtime) -> HostFacts {
     let process = member.process.as_ref().map(|process| EtcdProcess {
         pid: process.pid,
         started: u64::from(process.pid),
-        exe: BINARY.to_owned(),
-        suspended: false,
         exe_replaced: member.binary != Some(process.release),
         exe_sha256: Some(world.releases[process.release].digest),
         unit: systemd.then(|| "etcd.service".to_owned()),
-        in_container: false,
-        user: "etcd".to_owned(),
-        data_dir: Some(DATA_DIR.to_owned()),
         name: Some(member.name.to_string()),
         listen_client_urls: None,
-        is_declared_member: true,
+        ..testing::etcd_process(no + 1, TEMPLATE_RELEASE)
     });
     let in_store = world.releases.iter().enumerate().filter(|(release, _)| member.has_in_store(*release));
     HostFacts {
-        machine_id: None,
-        pod: None,
-        etcd_manifests: Vec::new(),
-        launch: Default::default(),
-        client_certificate: None,
-        hostname: format!("db{no}"),
-        arch: ARCH.to_owned(),
         systemd,
         unit: systemd.then(|| unit(member)),
         processes: process.into_iter().collect(),
-        managed: None,
-        beside: Vec::new(),
         member: member.has_service.then(|| facts(world, no)),
-        store_read_only: false,
-        unprivileged: false,
         store_free: Some(free(world, no)),
         store_device: Some(DISK),
         scratch_free: Some(free(world, no)),
         scratch_device: Some(DISK),
         staged: in_store.map(|(_, release)| (release.version.clone(), release.digest)).collect::<BTreeMap<_, _>>(),
-        data_without_member: None,
-        binary_without_member: None,
-        certificates_without_member: Vec::new(),
-        elsewhere: Elsewhere::default(),
-        kept_as: BTreeMap::new(),
         kept_settings: member.settings.kept.clone(),
-        listening: BTreeSet::new(),
-        ended: None,
-        crash: None,
         vitals: Default::default(),
-        held_by: None,
-        notes: Vec::new(),
+        ..testing::host_facts(no + 1, TEMPLATE_RELEASE)
     }
 }
 
@@ -323,17 +272,12 @@ fn unit(member: &Member) -> UnitFacts {
     let enabled = member.unit_enabled;
     let active = member.process.is_some();
     UnitFacts {
-        takes_along: Vec::new(),
-        name: "etcd.service".to_owned(),
         load_state: if member.has_service { "loaded" } else { "not-found" }.to_owned(),
         active_state: if active { "active" } else { "inactive" }.to_owned(),
         sub_state: if active { "running" } else { "dead" }.to_owned(),
         file_state: if enabled { "enabled" } else { "disabled" }.to_owned(),
         main_pid: active.then_some(700),
-        need_daemon_reload: false,
-        drop_ins: Vec::new(),
-        timeout_stop_us: Some(90_000_000),
-        sha256: Some(Sha256([1; 32])),
+        ..testing::unit_facts()
     }
 }
 
@@ -367,72 +311,36 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
     let binary = member.binary.map(|release| &world.releases[release]);
     let of_drop_in = if world.shows_join_options { member.next_start_args.as_slice() } else { &[] };
     let extra = member.process.as_ref().map_or(of_drop_in, |process| &process.extra_args);
+    let template = testing::member_facts(no + 1, TEMPLATE_RELEASE);
     MemberFacts {
-        container: None,
         binary: BinaryFacts {
-            path: BINARY.to_owned(),
-            read_only: false,
-            with_etcdctl: false,
-            tools: None,
-            package: None,
-            link_target: None,
             version: binary.map(|release| release.version.clone()),
             sha256: binary.map(|release| release.digest),
-            print: None,
-            size: Some(Bytes(17_000_000)),
-            mode: "755".to_owned(),
-            unseen: false,
             free: Some(free(world, no)),
             device: Some(DISK),
+            ..template.binary
         },
         options: member.settings.options(extra),
         config_file: (member.settings.is_config_file && !bypasses_config_file(extra)).then(|| CONFIG_FILE.to_owned()),
-        started_by_other: false,
-        restart: Default::default(),
-        environment_unread: false,
         args: [member.settings.args().as_slice(), extra].concat(),
         options_sha256: Sha256::of(member.settings.text.as_bytes()),
         data_dir: DataDirFacts {
-            marker: None,
-            snapshot_members: None,
-            path: DATA_DIR.to_owned(),
             has_member: member.has_data,
-            owner: "etcd".to_owned(),
-            mode: "700".to_owned(),
             size: DATA_SIZE,
-            db_size: Some(Bytes::mebi(41)),
             newest_snap: Some(SnapFile { size: world.v2_size, index: RaftIndex(1), v2_keys: false }),
-            log_begins: None,
-            log_ends: None,
-            lacks_log: false,
-            wal_dir: None,
-            wal_size: None,
-            wal_room: None,
-            log_size: None,
-            v2_hidden: Vec::new(),
-            v2_left: None,
-            wal_v2_entries: None,
-            has_served: false,
-            is_blank: false,
             free: free(world, no),
             device: Some(DISK),
-            beside: None,
-            file_system: "ext4".to_owned(),
             rollback_points: member.points.iter().map(|point| point_facts(world, member, point)).collect(),
             // A marker contains only strings, numbers, lists and maps with string keys, so it always serializes.
             replacing: member.replacement.marker.as_ref().and_then(|marker| serde_json::to_string(marker).ok()),
             ran_since: member.replacement.ran_since,
-            not_put_in_place: false,
-            is_mount_point: false,
             set_aside: member.replacement.aside.iter().map(|(id, _)| id.clone()).collect(),
             laid_ready: member.replacement.staged.iter().map(|(id, _)| id.clone()).collect(),
-            unmounted: None,
-            member_id: None,
-            cluster_id: None,
+            ..template.data_dir
         },
-        certificates: Vec::new(),
         next_start: (extra != of_drop_in)
             .then(|| NextStart { args: member.settings.args(), options: member.settings.options(&[]) }),
         files: member.settings.files(),
+        ..template
     }
 }

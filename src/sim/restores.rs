@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use crate::plan::commands::restore::Begin;
 use crate::plan::model::{Proof, RestoreSource, SavedV2, SavedV3};
 use crate::sim::backups::Saved;
+use crate::sim::choices::Choice;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::world::TICK;
 use crate::units::timestamp::time;
@@ -21,7 +22,7 @@ impl Sim {
             return Vec::new();
         }
         self.take_backup();
-        if self.world.rng.percent(40) {
+        if self.world.rng.chance(Choice::UpgradesFirst, 40) {
             self.declare(1);
             match self.apply_until_done() {
                 Ok(true) => {}
@@ -29,7 +30,7 @@ impl Sim {
                 Err(_) => return Vec::new(),
             }
             // Restore to either the previous version or the new one.
-            let into = self.world.rng.pick(&[0, 0, 1]);
+            let into = self.world.rng.choose(Choice::RestoredRelease, |rng| rng.pick(&[0, 0, 1]));
             self.declare(into);
         }
         let pause = self.world.rng.between(1, 300) * TICK;
@@ -38,11 +39,11 @@ impl Sim {
         self.activate_faults();
         for fuse in std::mem::take(&mut self.scenario.crash_points) {
             self.fuse = fuse;
-            if self.world.rng.percent(15) {
+            if self.world.rng.chance(Choice::UsesAnotherController, 15) {
                 // Simulate a different controller machine, which has no packed data.
                 self.packed.clear();
             }
-            let command = match self.world.rng.below(10) {
+            let command = match self.world.rng.choose(Choice::Command, |rng| rng.below(10)) {
                 0 => Command::Apply,
                 1 => Command::Restore(Begin::Anew),
                 _ => Command::Restore(Begin::GoOn),
@@ -66,7 +67,7 @@ impl Sim {
             self.counts.refused += 1;
             return refusals.iter().map(|refusal| refusal.rule.to_string()).collect();
         }
-        if self.world.rng.percent(30) {
+        if self.world.rng.chance(Choice::GoesOnAfterwards, 30) {
             // A restored cluster must work like any other.
             let _done = self.apply_until_done();
         }
@@ -87,10 +88,10 @@ impl Sim {
 
     /// Applies the reason for the restore: none, stopped members, or lost data.
     fn disaster(&mut self) {
-        let kind = self.world.rng.below(4);
+        let kind = self.world.rng.choose(Choice::Disaster, |rng| rng.below(4));
         let mut lost = 0;
         for no in 0..self.world.members.len() {
-            if kind == 0 || self.world.rng.percent(50) {
+            if kind == 0 || self.world.rng.chance(Choice::IsSpared, 50) {
                 continue;
             }
             let member = &mut self.world.members[no];

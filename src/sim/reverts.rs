@@ -3,8 +3,8 @@
 use crate::drift::{self, Memory};
 use crate::facts::inventory::Inventory;
 use crate::sim::controller::Sim;
-use crate::sim::scenario::KNOWLEDGE;
 use crate::spec::model::{DriftPolicy, Runtime, SettingsPolicy};
+use crate::testing::KNOWLEDGE;
 
 impl Sim {
     pub(super) fn disable_a_unit(&mut self) {

@@ -1,15 +1,18 @@
 //! A seeded random number generator that gives the same numbers on every machine and in every build.
 
+use crate::sim::choices::ChoiceLog;
+
 /// SplitMix64, which is small, fast, and good enough for drawing faults.
 #[derive(Debug, Clone)]
 pub struct Rng {
     state: u64,
+    pub choices: ChoiceLog,
 }
 
 impl Rng {
     pub fn new(seed: u64) -> Self {
         // Mix the seed, so that adjacent seeds are unrelated.
-        let mut rng = Self { state: seed ^ 0x9e37_79b9_7f4a_7c15 };
+        let mut rng = Self { state: seed ^ 0x9e37_79b9_7f4a_7c15, choices: ChoiceLog::default() };
         rng.next();
         rng.next();
         rng

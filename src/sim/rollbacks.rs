@@ -1,6 +1,7 @@
 //! The rollback trial. An upgrade is interrupted or completed. Then faults occur, controllers die, and the operator
 //! rolls back or resumes the upgrade.
 
+use crate::sim::choices::Choice;
 use crate::sim::controller::{Applied, Halt, Sim};
 use crate::sim::world::TICK;
 
@@ -15,7 +16,7 @@ impl Sim {
         self.activate_faults();
         for fuse in std::mem::take(&mut self.scenario.crash_points) {
             self.fuse = fuse;
-            let rolls_back = self.world.rng.percent(80);
+            let rolls_back = self.world.rng.chance(Choice::Reverses, 80);
             let result = if rolls_back { self.roll_back() } else { self.apply() };
             match result {
                 Err(Halt::Died) => self.counts.deaths += 1,
@@ -36,7 +37,7 @@ impl Sim {
             self.counts.refused += 1;
             return refusals.iter().map(|refusal| refusal.rule.to_string()).collect();
         }
-        if self.world.rng.percent(30) && self.apply_until_done().is_ok_and(|done| done) {
+        if self.world.rng.chance(Choice::GoesOnAfterwards, 30) && self.apply_until_done().is_ok_and(|done| done) {
             self.counts.completed += 1;
         }
         Vec::new()
@@ -70,7 +71,7 @@ impl Sim {
         let by_now = self.world.instructions;
         self.world.faults =
             std::mem::take(&mut self.scenario.later_faults).into_iter().map(|one| one.later(by_now)).collect();
-        if self.world.rng.percent(60) {
+        if self.world.rng.chance(Choice::BadBinaryIsTheOldOne, 60) {
             self.world.installing = 0;
         }
     }

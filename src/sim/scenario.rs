@@ -1,35 +1,30 @@
 //! The scenario that a seed selects: the cluster, the upgrade path, the spec's settings, the faults and their timing,
 //! and where the controllers die.
 
-use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use crate::knowledge::{Feature, KeySpace, Knowledge, MixedRollback};
+use serde::{Deserialize, Serialize};
+
+use crate::knowledge::{Feature, KeySpace, MixedRollback};
 use crate::plan::model::{PinnedBinary, ReleasePin};
+use crate::sim::choices::Choice;
 use crate::sim::faults::{self, Fault};
 use crate::sim::history::History;
 use crate::sim::invariants::Invariants;
 use crate::sim::member::Member as ModelMember;
-use crate::sim::member_list::{Roster, address};
+use crate::sim::member_list::Roster;
 use crate::sim::raft::Data;
 use crate::sim::rng::Rng;
 use crate::sim::world::{MAX_MEMBERS, MemberNo, Release, ReleaseNo, TICK, World};
-use crate::sim::{Work, settings};
+use crate::sim::{Trial, Work, settings};
 use crate::spec::model::{
-    Availability, BackupPolicy, Become, ClientAccess, Cluster, Connection, HoldPoint, Member, OnFailure, Ownership,
-    PreReleases, Process, ReleaseSource, RollbackPoints, Rollout, Runtime, SettingsPolicy, Systemd, Toggle, Verify,
+    Become, Cluster, Connection, HoldPoint, Member, OnFailure, Process, Rollout, Runtime, SettingsPolicy, Toggle,
 };
-use crate::units::{Bytes, MemberName, Minor, Sha256, Span, Version};
+use crate::testing::{self, KNOWLEDGE};
+use crate::units::{Bytes, MemberName, Minor, Span, Version};
 
 /// The size of every member's data directory.
 pub const DATA_SIZE: Bytes = Bytes::mebi(169);
-
-/// The real built-in knowledge, parsed once.
-pub static KNOWLEDGE: LazyLock<Knowledge> = LazyLock::new(|| match Knowledge::embedded() {
-    Ok(knowledge) => knowledge,
-    // The tests of `knowledge` parse the same files, so a binary in which this fails is never shipped.
-    Err(error) => panic!("cannot parse the built-in knowledge: {error}"),
-});
 
 /// An older patch release and the latest one, for each minor version that has more than one.
 static MINOR_RELEASES: LazyLock<Vec<[Release; 2]>> = LazyLock::new(|| {
@@ -45,12 +40,11 @@ fn release(version: &Version) -> Release {
     let features = KNOWLEDGE.features(version);
     Release {
         version: version.clone(),
-        digest: Sha256::of(format!("etcd {version}").as_bytes()),
+        digest: testing::etcd_digest(&version.to_string()),
         move_leader: features.has(Feature::MoveLeader),
         hands_over_at_stop: features.has(Feature::HandsOverAtStop),
         hash_kv: features.has(Feature::HashKv),
         v3: features.has(Feature::V3Api),
-        v2: features.has(Feature::V2Api),
         pre_vote: features.has(Feature::PreVoteByDefault),
         false_on_alarm: features.has(Feature::HealthFalseOnAlarm),
         applied_index: features.has(Feature::AppliedIndexInStatus),
@@ -61,7 +55,7 @@ fn release(version: &Version) -> Release {
 }
 
 /// Whether faults are injected.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Weather {
     /// Faults, controller crashes and concurrent controllers.
     Rough,
@@ -95,35 +89,23 @@ pub struct Scenario {
 }
 
 /// Draws a scenario and its initial world.
-pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario, World) {
+pub fn draw(trial: &Trial) -> (Scenario, World) {
+    let Trial { seed, weather, history, work, .. } = *trial;
     let mut rng = Rng::new(seed);
+    rng.choices.stored = trial.choices;
     let is_multi_version = work == Work::Climb;
-    let mut members = match work {
-        Work::Upgrade | Work::Climb => rng.pick(&[1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 7]),
-        Work::Rollback | Work::Restore | Work::Descent | Work::Move => rng.pick(&[3, 3, 3, 4, 5, 7]),
-        Work::Add => rng.pick(&[1, 1, 2, 3, 3, 3, 4, 5]),
-        Work::Remove => rng.pick(&[2, 3, 3, 4, 4, 5, 5, 5]),
-        Work::Replace | Work::Recover => rng.pick(&[2, 3, 3, 3, 3, 4, 5, 5]),
-    };
-    let (releases, targets) = match work {
-        Work::Upgrade | Work::Climb => ladder(&mut rng, is_multi_version),
-        Work::Rollback | Work::Restore => one_rung(&mut rng),
-        Work::Descent => downgrade_path(&mut rng),
-        Work::Move => {
-            let newer: Vec<_> = MINOR_RELEASES.iter().filter(|[_, latest]| latest.learners).collect();
-            (vec![newer[rng.index(newer.len())][1].clone()], vec![0])
-        }
-        Work::Add | Work::Remove | Work::Replace | Work::Recover => {
-            let releases = membership_releases(&mut rng, work != Work::Recover);
-            if releases.len() > 1 || !releases[0].learners {
-                members = members.max(3);
-            }
-            let declared = releases.len() - 1;
-            (releases, vec![declared])
-        }
-    };
+    let mut members = rng.choose(Choice::Members, |rng| member_count(rng, work));
+    let (versions, targets): (Vec<Version>, Vec<ReleaseNo>) = rng.choose(Choice::Releases, |rng| {
+        let (releases, targets) = releases_and_targets(rng, work);
+        (releases.into_iter().map(|release| release.version).collect(), targets)
+    });
+    let releases: Vec<Release> = versions.iter().map(release).collect();
+    let changes_members = matches!(work, Work::Add | Work::Remove | Work::Replace | Work::Recover);
+    if changes_members && (releases.len() > 1 || !releases[0].learners) {
+        members = members.max(3);
+    }
     let runs = if work == Work::Descent { releases.len() - 1 } else { 0 };
-    let mut cluster = cluster(&mut rng, members, &releases[targets[0]].version);
+    let mut cluster = cluster(&rng.choose(Choice::Policy, Policy::draw), members, &releases[targets[0]].version);
     if is_multi_version || work == Work::Descent {
         cluster.via = releases.iter().map(|release| (release.version.minor(), release.version.clone())).collect();
     }
@@ -132,30 +114,27 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
     let mut saves_v2 = false;
     if work == Work::Restore {
         let first = &releases[0].version;
-        saves_v2 = KNOWLEDGE.restore_rule(KeySpace::V2, first, first).is_some() && rng.percent(50);
+        saves_v2 = KNOWLEDGE.restore_rule(KeySpace::V2, first, first).is_some() && rng.chance(Choice::SavesV2, 50);
     }
     if work == Work::Rollback {
-        cluster.rollback_points.enabled = toggle(rng.percent(97));
-        upgrade_dies_at = rng.percent(50).then(|| u32::try_from(rng.between(20, 220)).unwrap_or(0));
+        cluster.rollback_points.enabled = toggle(rng.chance(Choice::KeepsPoints, 97));
+        upgrade_dies_at = rng.choose(Choice::UpgradeDiesAt, |rng| {
+            rng.percent(50).then(|| u32::try_from(rng.between(20, 220)).unwrap_or(0))
+        });
     }
     let mut crash_points = Vec::new();
     let mut faults = Vec::new();
     if weather == Weather::Rough {
-        for _ in 0..rng.below(5) {
-            let fuse = rng.percent(75).then(|| u32::try_from(rng.below(160)).unwrap_or(0));
-            crash_points.push(fuse);
-        }
-        let max_faults = if rng.percent(20) { 0 } else { 8 };
-        for _ in 0..rng.below(max_faults + 1) {
-            faults.push(faults::draw(&mut rng, members, targets[0]));
-        }
+        crash_points = rng.choose(Choice::CrashPoints, draw_crash_points);
+        faults = rng.choose(Choice::Faults, |rng| draw_faults(rng, members, targets[0]));
     }
-    let saves_plans = rng.percent(20);
-    let settings = if work == Work::Descent {
-        settings::draw_for_downgrade(seed, &releases)
-    } else {
-        settings::draw(seed, &releases)
-    };
+    let saves_plans = rng.chance(Choice::SavesPlans, 20);
+    let settings = rng.choose(Choice::Settings, |_| match work {
+        Work::Descent => settings::draw_for_downgrade(seed, &releases),
+        _ => settings::draw(seed, &releases),
+    });
+    let awaits_evidence = rng.choose(Choice::AwaitsEvidence, |_| seed % 4 == 1);
+    let is_far = rng.choose(Choice::IsFar, |_| seed % 3 == 1);
     if work == Work::Descent || !settings.is_empty() {
         cluster.rollout.settings = SettingsPolicy::Rewrite;
     }
@@ -170,7 +149,7 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
             later_faults = faults
         }
     }
-    if seed % 4 == 1 {
+    if awaits_evidence {
         cluster.rollout.soak = Span::default();
         cluster.rollout.awaits_evidence = true;
     }
@@ -179,7 +158,7 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
         Scenario {
             work,
             is_supervised,
-            is_far: seed % 3 == 1,
+            is_far,
             cluster,
             targets,
             replace: Vec::new(),
@@ -192,6 +171,45 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
         },
         world,
     )
+}
+
+fn member_count(rng: &mut Rng, work: Work) -> usize {
+    match work {
+        Work::Upgrade | Work::Climb => rng.pick(&[1, 2, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5, 5, 7]),
+        Work::Rollback | Work::Restore | Work::Descent | Work::Move => rng.pick(&[3, 3, 3, 4, 5, 7]),
+        Work::Add => rng.pick(&[1, 1, 2, 3, 3, 3, 4, 5]),
+        Work::Remove => rng.pick(&[2, 3, 3, 4, 4, 5, 5, 5]),
+        Work::Replace | Work::Recover => rng.pick(&[2, 3, 3, 3, 3, 4, 5, 5]),
+    }
+}
+
+fn releases_and_targets(rng: &mut Rng, work: Work) -> (Vec<Release>, Vec<ReleaseNo>) {
+    match work {
+        Work::Upgrade | Work::Climb => ladder(rng, work == Work::Climb),
+        Work::Rollback | Work::Restore => one_rung(rng),
+        Work::Descent => downgrade_path(rng),
+        Work::Move => {
+            let newer: Vec<_> = MINOR_RELEASES.iter().filter(|[_, latest]| latest.learners).collect();
+            (vec![newer[rng.index(newer.len())][1].clone()], vec![0])
+        }
+        Work::Add | Work::Remove | Work::Replace | Work::Recover => {
+            let releases = membership_releases(rng, work != Work::Recover);
+            let declared = releases.len() - 1;
+            (releases, vec![declared])
+        }
+    }
+}
+
+/// Draws an instruction for each controller that dies, or `None` for one that ends normally.
+fn draw_crash_points(rng: &mut Rng) -> Vec<Option<u32>> {
+    let controllers = rng.below(5);
+    (0..controllers).map(|_| rng.percent(75).then(|| u32::try_from(rng.below(160)).unwrap_or(0))).collect()
+}
+
+fn draw_faults(rng: &mut Rng, members: usize, new: ReleaseNo) -> Vec<Fault> {
+    let max_faults = if rng.percent(20) { 0 } else { 8 };
+    let count = rng.below(max_faults + 1);
+    (0..count).map(|_| faults::draw(rng, members, new)).collect()
 }
 
 /// Returns whether a binary swap can roll back the rung from this minor version. The model has no v2 members API, so
@@ -265,96 +283,92 @@ fn toggle(on: bool) -> Toggle {
 
 /// Returns the block of a member on this host.
 pub fn declared_member(name: MemberName, no: MemberNo) -> Member {
-    Member {
-        name,
-        connection: Connection::Local { become_: Become::No },
-        address: address(no),
-        client_url: None,
-        peer_url: None,
-        data_dir: None,
-        unit: None,
-        container: None,
-        paths: Default::default(),
-        unlisted: None,
-    }
+    Member { connection: Connection::Local { become_: Become::No }, ..testing::declared_member(name, no + 1) }
 }
 
-fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
-    Cluster {
-        identity: None,
-        absent: Vec::new(),
-        // The constant is a valid name.
-        name: "prod".parse().unwrap_or_else(|_| unreachable!()),
-        version: declared.clone(),
-        via: BTreeMap::new(),
-        tools: Default::default(),
-        requires_sandbox: false,
-        allows_no_sandbox: false,
-        accepted: Default::default(),
-        hooks: Vec::new(),
-        updates_kubeadm: false,
-        backup_signers: Vec::new(),
-        maintenance: None,
-        members: (0..members).map(|no| declared_member(name(no), no)).collect(),
-        runtime: if rng.percent(70) {
-            Runtime::Systemd(Systemd {
-                unit: "etcd.service".to_owned(),
-                ownership: Ownership::Adopted,
-                bin_dir: "/usr/local/bin".to_owned(),
-                user: "etcd".to_owned(),
-                store_dir: crate::spec::model::store_dir(),
-            })
-        } else {
-            Runtime::Process(Process { dir: "/home/me/etcd".to_owned() })
-        },
-        releases: vec![ReleaseSource::Upstream],
-        client: ClientAccess::default(),
-        settings: BTreeMap::new(),
-        rollout: Rollout {
-            allow_downtime: false,
-            min_members: None,
+/// What varies in the spec.
+#[derive(Serialize, Deserialize)]
+struct Policy {
+    has_systemd: bool,
+    soak: Span,
+    pauses: bool,
+    rolls_back: bool,
+    ready_timeout: Span,
+    stop_timeout: Span,
+    version_timeout: Span,
+    catch_up_timeout: Span,
+    gate_timeout: Span,
+    v2_settle: Span,
+    compares_hashes: bool,
+    keeps_points: bool,
+    points_fit: bool,
+}
+
+impl Policy {
+    fn draw(rng: &mut Rng) -> Self {
+        Self {
+            has_systemd: rng.percent(70),
             soak: pick_duration(rng, &[0, 1, 3, 10]),
-            awaits_evidence: false,
-            rung_soak: Span::default(),
-            hold_before: rng.percent(15).then_some(HoldPoint::NoReturn),
-            holds_after_first_member: false,
-            on_failure: if rng.percent(85) { OnFailure::RollbackMember } else { OnFailure::Halt },
+            pauses: rng.percent(15),
+            rolls_back: rng.percent(85),
             ready_timeout: pick_duration(rng, &[6, 12, 30]),
-            reboot_timeout: None,
-            link_timeout: None,
-            removes_unlisted: false,
             stop_timeout: pick_duration(rng, &[5, 10, 30]),
             version_timeout: pick_duration(rng, &[10, 20, 40]),
             catch_up_timeout: pick_duration(rng, &[5, 15, 40]),
             gate_timeout: pick_duration(rng, &[4, 10, 30]),
             v2_settle: pick_duration(rng, &[5]),
-            compare_hashes: toggle(rng.percent(70)),
-            settings: SettingsPolicy::Keep,
-            v2_content: crate::spec::model::V2Content::Keep,
-            users: crate::spec::model::Users::MayChange,
-            pre_releases: PreReleases::Refuse,
-            availability: Availability::default(),
-        },
-        shared_state: None,
-        backup: BackupPolicy {
-            retention: Default::default(),
-            dir: "/srv/backups".into(),
-            s3: None,
-            encrypt_to: Vec::new(),
-            allows_plain: false,
-            withheld_dir: Default::default(),
-            declines_keys: false,
-            include_keys: false,
-            include_files: Vec::new(),
-            keep: 7,
-            verify: Verify::Restore,
-        },
-        certificates: None,
-        auth: None,
-        rollback_points: RollbackPoints {
-            enabled: toggle(rng.percent(90)),
-            max_size: if rng.percent(95) { Bytes::mebi(20 * 1024) } else { Bytes::mebi(100) },
-        },
+            compares_hashes: rng.percent(70),
+            keeps_points: rng.percent(90),
+            points_fit: rng.percent(95),
+        }
+    }
+}
+
+fn cluster(policy: &Policy, members: usize, declared: &Version) -> Cluster {
+    let mut cluster = testing::cluster(&declared.to_string(), &[]);
+    cluster.members = (0..members).map(|no| declared_member(name(no), no)).collect();
+    if !policy.has_systemd {
+        cluster.runtime = Runtime::Process(Process { dir: "/home/me/etcd".to_owned() });
+    }
+    cluster.rollout = Rollout {
+        soak: policy.soak,
+        hold_before: policy.pauses.then_some(HoldPoint::NoReturn),
+        on_failure: if policy.rolls_back { OnFailure::RollbackMember } else { OnFailure::Halt },
+        ready_timeout: policy.ready_timeout,
+        stop_timeout: policy.stop_timeout,
+        version_timeout: policy.version_timeout,
+        catch_up_timeout: policy.catch_up_timeout,
+        gate_timeout: policy.gate_timeout,
+        v2_settle: policy.v2_settle,
+        compare_hashes: toggle(policy.compares_hashes),
+        ..cluster.rollout
+    };
+    cluster.rollback_points.enabled = toggle(policy.keeps_points);
+    if !policy.points_fit {
+        cluster.rollback_points.max_size = Bytes::mebi(100);
+    }
+    cluster
+}
+
+/// How fast the cluster works, as the fields of [`World`] describe it.
+#[derive(Serialize, Deserialize)]
+struct Pace {
+    rate: usize,
+    slow_rate: usize,
+    scale: u64,
+    writes: u64,
+    has_much_v2_data: bool,
+}
+
+impl Pace {
+    fn draw(rng: &mut Rng) -> Self {
+        Self {
+            rate: rng.pick(&[4, 20, 100]),
+            slow_rate: rng.pick(&[0, 0, 1]),
+            scale: rng.pick(&[1, 50, 300]),
+            writes: rng.pick(&[5, 30, 70]),
+            has_much_v2_data: rng.percent(15),
+        }
     }
 }
 
@@ -388,20 +402,22 @@ fn world(
     data.log[0].list = Roster::founders(members);
     // There has been no raft snapshot since the upgrade from the previous minor version.
     data.oldest_format = KNOWLEDGE.previous_minor(minor).or(Some(minor));
-    for id in 1..=rng.between(2, 30) {
+    for id in 1..=rng.choose(Choice::Keys, |rng| rng.between(2, 30)) {
         data.put(u32::try_from(id).unwrap_or(0));
     }
     let acknowledged = (data.log.len(), data.last().revision, data.last().digest);
     let member = |number: usize, rng: &mut Rng| {
         let mut member = ModelMember::new(number, name(number), runs, data.clone());
         member.settings.text.clone_from(&settings);
-        member.unit_enabled = systemd && rng.percent(85);
-        member.restarts = systemd && rng.percent(70);
+        member.unit_enabled = systemd && rng.chance(Choice::UnitIsEnabled, 85);
+        member.restarts = systemd && rng.chance(Choice::UnitRestarts, 70);
         member
     };
+    let founders = (0..members).map(|number| member(number, &mut rng)).collect();
+    let pace = rng.choose(Choice::Pace, Pace::draw);
     let mut world = World {
         now: 0,
-        members: (0..members).map(|number| member(number, &mut rng)).collect(),
+        members: founders,
         changes_members: false,
         moves_members: false,
         learners_respond_early: false,
@@ -422,11 +438,11 @@ fn world(
         loses_next: [None; MAX_MEMBERS],
         version_hidden_until: [0; MAX_MEMBERS],
         slow_until: [0; MAX_MEMBERS],
-        rate: rng.pick(&[4, 20, 100]),
-        slow_rate: rng.pick(&[0, 0, 1]),
-        scale: rng.pick(&[1, 50, 300]),
-        writes: rng.pick(&[5, 30, 70]),
-        v2_size: if rng.percent(15) { Bytes::mebi(60) } else { Bytes(12_000) },
+        rate: pace.rate,
+        slow_rate: pace.slow_rate,
+        scale: pace.scale,
+        writes: pace.writes,
+        v2_size: if pace.has_much_v2_data { Bytes::mebi(60) } else { Bytes(12_000) },
         alarm: None,
         handing_over: false,
         written: 100,

@@ -9,8 +9,8 @@ use crate::knowledge::{FlagKind, FlagState, Replacement, Rung};
 use crate::runtime::{KeepSettings, Refusal, SettingsState};
 use crate::settings::FEATURE_GATES;
 use crate::sim::rng::Rng;
-use crate::sim::scenario::KNOWLEDGE;
 use crate::sim::world::{MemberNo, Release, ReleaseNo, World};
+use crate::testing::KNOWLEDGE;
 use crate::units::{Minor, Version};
 
 /// The path on every host.

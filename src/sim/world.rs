@@ -37,7 +37,6 @@ pub struct Release {
     pub hands_over_at_stop: bool,
     pub hash_kv: bool,
     pub v3: bool,
-    pub v2: bool,
     pub pre_vote: bool,
     pub false_on_alarm: bool,
     pub applied_index: bool,

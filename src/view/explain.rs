@@ -218,7 +218,7 @@ mod tests {
     use insta::assert_snapshot;
 
     use super::*;
-    use crate::plan::testing::KNOWLEDGE;
+    use crate::testing::KNOWLEDGE;
 
     fn style() -> Style {
         Style { color: crate::view::terminal::page::Color::Off, width: 100 }

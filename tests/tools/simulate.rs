@@ -108,6 +108,7 @@ fn print_history(trial: Trial) -> ExitCode {
     match &report.broken {
         Some(broken) => {
             println!("\nseed {seed} violates {}: {}", broken.promise, broken.what);
+            println!("for src/sim/regressions.jsonl:\n{}", trial.to_stored());
             ExitCode::FAILURE
         }
         None => ExitCode::SUCCESS,

@@ -144,7 +144,7 @@ fn option_name(setting: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::testing::KNOWLEDGE;
+    use crate::testing::KNOWLEDGE;
 
     fn outline(text: &str) -> Outline {
         Outline::of([(&"/etc/etcd.service".to_owned(), &text.to_owned())], &KNOWLEDGE)

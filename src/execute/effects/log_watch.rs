@@ -93,7 +93,7 @@ impl LogWatch {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::testing::KNOWLEDGE;
+    use crate::testing::KNOWLEDGE;
 
     const REJECTED: &str = r#"{"level":"warn","msg":"prober detected unhealthy status","error":"x509: certificate signed by unknown authority"}"#;
     const WRONG_SOURCE: &str = r#"{"level":"warn","msg":"rejected connection","error":"tls: \"10.0.0.1\" does not match any of DNSNames [\"localhost\"]"}"#;

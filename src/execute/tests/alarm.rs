@@ -7,7 +7,7 @@ use crate::execute::gates::alarm::Change;
 use crate::execute::gates::{GateObservation, judge};
 use crate::facts::inventory::{Alarm, IllHealth};
 use crate::plan::model::{Gate, Step};
-use crate::plan::testing::{KNOWLEDGE, argument, member_facts};
+use crate::testing::{KNOWLEDGE, argument, member_facts};
 use crate::units::{Bytes, MemberId, Span};
 use crate::view::testing::fixtures::upgrade;
 

@@ -1,6 +1,5 @@
-//! Builders for healthy clusters as `observe` reports them, with chainable modifiers.
+//! Chainable changes to the fake cluster, and the plans for it.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use crate::facts::inventory::IllHealth;
@@ -12,8 +11,9 @@ pub use crate::plan::testing::*;
 use crate::plan::{Creation, Held, Input};
 use crate::runtime::Templates;
 use crate::spec::model::*;
+pub use crate::testing::*;
 use crate::units::timestamp::time;
-use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, RaftTerm, Revision, Sha256, Version};
+use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, Revision, Version};
 use crate::view::{Style, json_line, plan_json, refusals_json, refusals_text, verbose_plan_text};
 
 /// A declared cluster, its observed state, and the available releases.
@@ -37,22 +37,9 @@ pub fn healthy(running: &str) -> Situation {
 /// Like [`healthy`], with `count` members. m2 is the leader, if it exists.
 pub fn with_members(running: &str, count: usize) -> Situation {
     let names: Vec<String> = (1..=count).map(|number| format!("m{number}")).collect();
-    let listed = (1..=count).map(listed).collect();
     Situation {
         cluster: cluster(running, &names),
-        inventory: Inventory {
-            has_compared_snapshots: false,
-            places_here: Vec::new(),
-            addresses: Default::default(),
-            progress: None,
-            running_absent: Vec::new(),
-            kubeadm: None,
-            listed_elsewhere: Default::default(),
-            identity: None,
-            auth: None,
-            taken_at: time("2026-01-02T03:04:05Z"),
-            members: (1..=count).map(|number| view(number, &listed, running)).collect(),
-        },
+        inventory: inventory(&vec![running; count]),
         releases: vec![pin(running, "amd64")],
         missing: Vec::new(),
         held: None,
@@ -64,99 +51,7 @@ pub fn with_members(running: &str, count: usize) -> Situation {
 
 /// Returns declared hosts with no trace of etcd, for the `systemd` runtime with `adopt = false`.
 pub fn empty_hosts(declared: &str) -> Situation {
-    let mut situation = healthy(declared).managed();
-    for view in &mut situation.inventory.members {
-        view.etcd = not_listening();
-        if let Observed::Known(host) = &mut view.host {
-            host.member = None;
-            host.unit = None;
-            host.processes.clear();
-        }
-    }
-    situation
-}
-
-fn not_listening() -> Observed<EtcdFacts> {
-    Observed::Unknown { why: "nothing listens on http://127.0.0.1:2379".to_owned() }
-}
-
-fn view(number: usize, listed: &ListedMembers, running: &str) -> MemberView {
-    MemberView {
-        name: name(&format!("m{number}")),
-        host_label: format!("deploy@{}", address(number)),
-        failure: crate::facts::inventory::Failure::default(),
-        pod: None,
-        is_external: false,
-        host: Observed::Known(host(number, running)),
-        etcd: Observed::Known(etcd(number, listed, running)),
-    }
-}
-
-fn host(number: usize, running: &str) -> HostFacts {
-    HostFacts {
-        machine_id: None,
-        pod: None,
-        etcd_manifests: Vec::new(),
-        launch: Default::default(),
-        client_certificate: None,
-        hostname: format!("db{number}"),
-        arch: "amd64".to_owned(),
-        systemd: true,
-        processes: vec![process(number, running)],
-        unit: Some(UnitFacts {
-            takes_along: Vec::new(),
-            name: "etcd.service".to_owned(),
-            load_state: "loaded".to_owned(),
-            active_state: "active".to_owned(),
-            sub_state: "running".to_owned(),
-            file_state: "enabled".to_owned(),
-            main_pid: Some(700),
-            need_daemon_reload: false,
-            drop_ins: Vec::new(),
-            timeout_stop_us: Some(90_000_000),
-            sha256: Some(Sha256::of(b"unit")),
-        }),
-        managed: None,
-        beside: Vec::new(),
-        member: Some(member_facts(number, running)),
-        store_read_only: false,
-        unprivileged: false,
-        store_free: Some(Bytes::mebi(8 * 1024)),
-        store_device: None,
-        scratch_free: None,
-        scratch_device: None,
-        staged: BTreeMap::new(),
-        data_without_member: None,
-        binary_without_member: None,
-        certificates_without_member: Vec::new(),
-        elsewhere: Elsewhere::default(),
-        kept_as: BTreeMap::new(),
-        kept_settings: Vec::new(),
-        listening: BTreeSet::new(),
-        ended: None,
-        crash: None,
-        vitals: crate::facts::inventory::Vitals { clock_seconds_ahead: Some(0), ..Default::default() },
-        held_by: None,
-        notes: Vec::new(),
-    }
-}
-
-fn process(number: usize, running: &str) -> EtcdProcess {
-    EtcdProcess {
-        pid: 700,
-        started: 4321,
-        exe: "/usr/bin/etcd".to_owned(),
-        suspended: false,
-        exe_replaced: false,
-        exe_sha256: Some(etcd_digest(running)),
-        unit: Some("etcd.service".to_owned()),
-        in_container: false,
-        user: "etcd".to_owned(),
-        data_dir: Some("/var/lib/etcd".to_owned()),
-        name: Some(format!("m{number}")),
-        listen_client_urls: Some(format!("http://10.0.0.1{number}:2379")),
-        is_declared_member: true,
-    }
+    Situation { inventory: empty_inventory(3), ..healthy(declared).managed() }
 }
 
 pub fn certificate(option: &str, ip_addresses: &[&str]) -> CertificateFacts {
@@ -175,44 +70,6 @@ pub fn certificate(option: &str, ip_addresses: &[&str]) -> CertificateFacts {
         ip_addresses: ip_addresses.iter().map(|&ip| ip.to_owned()).collect(),
         server_only: false,
         not_found_by: Vec::new(),
-    }
-}
-
-fn etcd(number: usize, listed: &ListedMembers, running: &str) -> EtcdFacts {
-    let running = version(running);
-    let features = KNOWLEDGE.features(&running);
-    let v3 = features.has(Feature::V3Api);
-    let hash = HashKv { revision: Revision(18_231), hash: 0x51a7_0b1e, compact_revision: Revision(17_000) };
-    EtcdFacts {
-        member_id: member_id(number),
-        cluster_id: ClusterId(0xc0ff_ee00),
-        cluster_version: Some(format!("{}.0", running.minor()).parse().unwrap()),
-        storage_version: features
-            .has(Feature::StorageVersion)
-            .then(|| format!("{}.0", running.minor()).parse().unwrap()),
-        downgrade_to: None,
-        unhealthy: None,
-        leader: Some(member_id(listed.len().min(2))),
-        raft_term: Some(RaftTerm(7)),
-        raft_index: Some(RaftIndex(24_310)),
-        raft_applied_index: None,
-        revision: v3.then_some(Revision(18_231)),
-        db_size: v3.then(|| Bytes::mebi(41)),
-        db_size_in_use: None,
-        is_learner: false,
-        members: listed.clone(),
-        alarms: Vec::new(),
-        v2_others: Vec::new(),
-        v2_keys: features.has(Feature::V2Api).then_some(if v3 { 0 } else { 1_204 }),
-        v2_size: None,
-        v3_keys: v3.then_some(12_000),
-        hash_kv: features.has(Feature::HashKv).then_some(hash),
-        watch_streams: None,
-        auth_enabled: Some(false),
-        denied: None,
-        denied_hints: Vec::new(),
-        metrics: Some(Default::default()),
-        server_version: running,
     }
 }
 

@@ -4,8 +4,8 @@ use super::builders::*;
 use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::config_file;
 use crate::plan::model::Action;
-use crate::plan::testing::{KNOWLEDGE, version};
 use crate::spec::model::SettingsPolicy;
+use crate::testing::{KNOWLEDGE, version};
 
 const PATH: &str = "/etc/etcd.yml";
 

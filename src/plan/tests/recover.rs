@@ -9,7 +9,7 @@ use crate::plan::commands::recover;
 use crate::plan::commands::recover::{RecoveryRequest, StartFirst};
 use crate::plan::model::{Action, ClusterOp, Plan, Refusal};
 use crate::plan::preconditions::needs::{Gathered, Need, NoPlan, PlanResult, Proof, ProofVerdict};
-use crate::plan::testing::member_id;
+use crate::testing::member_id;
 use crate::units::{ClusterId, Problem, RaftIndex, Revision};
 use crate::view::{Style, decision_text, plan_text};
 

@@ -2,7 +2,6 @@
 
 use proptest::prelude::*;
 use proptest::sample::select;
-use proptest::test_runner::RngSeed;
 
 use super::apply::refusals;
 use super::builders::*;
@@ -208,15 +207,11 @@ impl Pair {
     }
 }
 
-fn seeded(cases: u32) -> ProptestConfig {
-    let seed = std::env::var("QUORATE_TEST_SEED").map_or(64, |seed| seed.parse().unwrap());
-    ProptestConfig { cases, rng_seed: RngSeed::Fixed(seed), ..ProptestConfig::default() }
-}
-
 proptest! {
-    #![proptest_config(seeded(400))]
+    #![proptest_config(ProptestConfig::with_cases(400))]
 
     #[test]
+    #[ignore = "full suite"]
     fn one_plan_removes_every_difference(pair in pair()) {
         let situation = pair.situation();
         let (plan, remaining) = situation.applied();
@@ -232,7 +227,7 @@ proptest! {
 }
 
 proptest! {
-    #![proptest_config(seeded(1_000))]
+    #![proptest_config(ProptestConfig::with_cases(1_000))]
 
     /// Most of these clusters are broken.
     #[test]

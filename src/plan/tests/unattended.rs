@@ -9,9 +9,9 @@ use crate::plan::changes::membership::RunOutcome;
 use crate::plan::commands::unattended::{
     self, Agenda, Cadence, Chore, Fault, FaultKind, Hindrance, Owed, OwedTurn, RecentRun,
 };
-use crate::plan::testing::name;
 use crate::spec::hooks::RollingOperation;
 use crate::spec::maintenance::{DefragThreshold, Maintenance, Window};
+use crate::testing::name;
 use crate::units::{Bytes, Timestamp};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
@@ -188,7 +188,7 @@ fn only_a_person_repeats_a_failed_job_and_no_other_job_goes_on() {
 #[test]
 fn a_release_that_can_lose_writes_after_a_defragmentation_needs_a_host_to_sync_on() {
     let fragmented = |version: &str, is_external: bool| {
-        let mut cluster = healthy(version).etcd("m1", |etcd| {
+        let mut cluster = healthy(version).every_etcd(|etcd| {
             etcd.db_size = Some(Bytes(900_000_000));
             etcd.db_size_in_use = Some(Bytes(1_000_000));
         });

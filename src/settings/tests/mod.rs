@@ -15,8 +15,8 @@ use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::config_file as yaml;
 use crate::formats::options::Sources;
 use crate::knowledge::{FlagState, Knowledge};
-use crate::plan::testing::member_facts;
 use crate::settings::{RequiredOptions, Rewrite, live, rewrite};
+use crate::testing::member_facts;
 use crate::units::{Sha256, Version};
 
 static KNOWLEDGE: LazyLock<Knowledge> = LazyLock::new(|| Knowledge::embedded().unwrap());

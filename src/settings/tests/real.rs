@@ -8,8 +8,8 @@ use serde_json::json;
 
 use crate::etcd::testing;
 use crate::knowledge::{ConfigRuleKind, Flag, FlagKind};
-use crate::plan::testing::{KNOWLEDGE, version};
 use crate::settings::config_file::add_option;
+use crate::testing::{KNOWLEDGE, version};
 
 /// Makes etcd exit after it has read its config file and before it listens.
 const NO_DATA: &str = "data-dir: /dev/null/none\n";

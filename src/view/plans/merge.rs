@@ -131,7 +131,7 @@ fn anonymized(text: &str, member: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::testing::name;
+    use crate::testing::name;
 
     fn merged(first: &str, second: &str) -> Vec<String> {
         let m1 = name("m1");

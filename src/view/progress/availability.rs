@@ -188,7 +188,7 @@ pub(super) fn member_line(name: &str, state: &MemberLabel, probe: Option<&Member
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::testing::name;
+    use crate::testing::name;
     use crate::view::terminal::page::Color;
 
     fn measured(tries: u64, errors: u64, stall_ms: u64) -> Measured {

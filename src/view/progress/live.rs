@@ -325,7 +325,7 @@ mod tests {
     }
 
     fn place(member: Option<&str>) -> ActivityId {
-        ActivityId { step: StepId(1), member: member.map(crate::plan::testing::name) }
+        ActivityId { step: StepId(1), member: member.map(crate::testing::name) }
     }
 
     fn doing(member: Option<&str>, text: &str) -> ProgressLine {
@@ -377,7 +377,7 @@ mod tests {
 
     fn responses() -> Vec<MemberStrip> {
         let response = |member: &str| MemberStrip {
-            member: crate::plan::testing::name(member),
+            member: crate::testing::name(member),
             letters: String::new(),
             cell_ms: 500,
             took_ms: Some(3),

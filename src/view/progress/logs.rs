@@ -155,7 +155,7 @@ fn message(line: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::plan::testing::name;
+    use crate::testing::name;
 
     fn json(level: &str, message: &str) -> String {
         format!(r#"{{"level":"{level}","ts":"2026-01-02T03:04:05Z","caller":"x.go:1","msg":"{message}"}}"#)

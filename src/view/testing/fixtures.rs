@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 
 use crate::facts::inventory::ListedMembers;
 use crate::plan::model::*;
-use crate::plan::testing::*;
 use crate::runtime::CreateSpec;
 use crate::spec::model::*;
-use crate::units::timestamp::time;
-use crate::units::{Bytes, ClusterId, MemberName, Minor, RaftIndex, Revision, Sha256, Span};
+use crate::testing::*;
+use crate::units::{Bytes, MemberName, Minor, RaftIndex, Revision, Sha256, Span};
 
 fn minor(text: &str) -> Minor {
     text.parse().unwrap()
@@ -30,33 +29,11 @@ fn declared(to: &str) -> Cluster {
     cluster(to, &NAMES.map(str::to_owned))
 }
 
-fn basis(versions: [Option<&str>; 3], cluster: Option<&str>) -> Basis {
-    let member = |n: usize, running: Option<&str>| MemberBasis {
-        host: format!("deploy@10.0.0.1{n}"),
-        arch: "amd64".to_owned(),
-        member_id: Some(member_id(n)),
-        server_version: running.map(version),
-        running_sha256: running.map(etcd_digest),
-        binary_path: Some("/usr/bin/etcd".to_owned()),
-        binary_sha256: running.map(etcd_digest),
-        next_start_sha256: None,
-        denied: Vec::new(),
-        has_data: Some(true),
-        data_of: None,
-        data_of_member: None,
-        options_sha256: Some(digest("options")),
-        unit_sha256: Some(digest("unit")),
-        certificates_sha256: None,
-        settings_sha256: None,
-        replacing_sha256: None,
-        data_dir: Some("/var/lib/etcd".to_owned()),
-    };
+/// Returns the basis of a plan for members that run these releases.
+fn basis(running: [&str; 3], cluster_version: &str) -> Basis {
     Basis {
-        looked_at: Some(time("2026-01-02T03:04:05Z")),
-        cluster_id: Some(ClusterId(0xc0ffee)),
-        cluster_version: cluster.map(minor),
-        member_list: member_list(),
-        members: (1..=3).map(|n| (name(&format!("m{n}")), member(n, versions[n - 1]))).collect(),
+        cluster_version: Some(minor(cluster_version)),
+        ..crate::plan::base::basis::from_inventory(&inventory(&running))
     }
 }
 
@@ -279,7 +256,7 @@ pub fn upgrade() -> Plan {
         v2: None,
         tools: version(from),
     }));
-    let mut plan = plan(Kind::Upgrade, basis([Some(from); 3], Some("3.1")), Some(from), to);
+    let mut plan = plan(Kind::Upgrade, basis([from; 3], "3.1"), Some(from), to);
     plan.rungs = vec![Rung {
         from: Some(minor("3.1")),
         to: minor("3.2"),
@@ -315,7 +292,7 @@ pub fn downgrade() -> Plan {
     let from = "3.7.5";
     let to = "3.6.18";
     let mut plan = Plan { kind: Kind::Downgrade, ..upgrade() };
-    plan.basis = basis([Some(from); 3], Some("3.7"));
+    plan.basis = basis([from; 3], "3.7");
     plan.summary.from = Some(version(from));
     plan.summary.to = version(to);
     let timeout = gate_timeout();
@@ -377,7 +354,7 @@ pub fn upgrade_with_settle() -> Plan {
         v2: Some(V2Backup { data_dir: "/var/lib/etcd".to_owned(), wal_dir: None, size: Some(Bytes::mebi(78)) }),
         tools: version(from),
     }));
-    let mut plan = plan(Kind::Upgrade, basis([Some(from); 3], Some("2.1")), Some(from), to);
+    let mut plan = plan(Kind::Upgrade, basis([from; 3], "2.1"), Some(from), to);
     plan.summary.revision = None;
     plan.summary.v3_keys = None;
     plan.summary.v2_keys = Some(64_210);
@@ -412,7 +389,7 @@ pub fn upgrade_with_settle() -> Plan {
 pub fn mixed() -> Plan {
     let from = "3.1.20";
     let to = "3.2.32";
-    let mut plan = plan(Kind::Upgrade, basis([Some(to), Some(from), Some(from)], Some("3.1")), Some(from), to);
+    let mut plan = plan(Kind::Upgrade, basis([to, from, from], "3.1"), Some(from), to);
     let how = HandOver::AtStop;
     plan.rungs = vec![Rung {
         from: Some(minor("3.1")),
@@ -454,34 +431,7 @@ pub fn mixed() -> Plan {
 /// Creates three members on empty hosts.
 pub fn creation() -> Plan {
     let to = "3.2.32";
-    let empty_host = MemberBasis {
-        host: "deploy@10.0.0.11".to_owned(),
-        arch: "amd64".to_owned(),
-        member_id: None,
-        server_version: None,
-        running_sha256: None,
-        binary_path: None,
-        binary_sha256: None,
-        next_start_sha256: None,
-        denied: Vec::new(),
-        has_data: None,
-        data_of: None,
-        data_of_member: None,
-        options_sha256: None,
-        unit_sha256: None,
-        certificates_sha256: None,
-        settings_sha256: None,
-        replacing_sha256: None,
-        data_dir: None,
-    };
-    let basis = Basis {
-        looked_at: Some(time("2026-01-02T03:04:05Z")),
-        cluster_id: None,
-        cluster_version: None,
-        member_list: ListedMembers::default(),
-        members: members().into_iter().map(|member| (member, empty_host.clone())).collect(),
-    };
-    let mut plan = plan(Kind::Create, basis, None, to);
+    let mut plan = plan(Kind::Create, crate::plan::base::basis::from_inventory(&empty_inventory(3)), None, to);
     plan.summary = Summary {
         compares_snapshots: false,
         inaccessible: Vec::new(),
@@ -592,7 +542,7 @@ fn replacement() -> Replacement {
 pub fn whole_rollback() -> Plan {
     let from = "3.2.32";
     let to = "3.1.20";
-    let mut plan = plan(Kind::Rollback, basis([Some(from); 3], Some("3.2")), Some(from), to);
+    let mut plan = plan(Kind::Rollback, basis([from; 3], "3.2"), Some(from), to);
     plan.releases.clear();
     let replacement = replacement();
     let replaced = replacement.members.clone();
@@ -662,7 +612,7 @@ pub fn whole_rollback() -> Plan {
 /// A plan with no changes.
 pub fn nothing_to_do() -> Plan {
     let to = "3.2.32";
-    let mut plan = plan(Kind::NothingToDo, basis([Some(to); 3], Some("3.2")), Some(to), to);
+    let mut plan = plan(Kind::NothingToDo, basis([to; 3], "3.2"), Some(to), to);
     plan.releases.clear();
     plan.summary.estimate = Span::default();
     plan

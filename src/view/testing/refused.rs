@@ -1,7 +1,7 @@
 //! Sample refusals like the planner's, for view tests.
 
 use crate::plan::model::Refusal;
-use crate::plan::testing::name;
+use crate::testing::name;
 
 /// Returns three sample refusals.
 pub fn refusals() -> Vec<Refusal> {

@@ -6,8 +6,8 @@ use crate::execute::event::{Event, KnownCause, LogLine, UnexpectedLines};
 use crate::execute::interfaces::availability::{Answers, Causes, Measured, Strip};
 use crate::journal::*;
 use crate::plan::model::{Plan, StepId};
-use crate::plan::testing::name;
 use crate::spec::model::Probe;
+use crate::testing::name;
 use crate::units::timestamp::time;
 use crate::units::{Bytes, MemberName, RaftIndex, Revision, Sha256};
 

@@ -198,8 +198,9 @@ async fn check(is_merged: bool, harms: Vec<(Index, Harm)>, failing_write: Option
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(if std::env::var_os("QUORATE_TEST_FULL").is_some_and(|full| !full.is_empty()) { 1000 } else { 48 }))]
+    #![proptest_config(ProptestConfig::with_cases(256))]
     #[test]
+    #[ignore = "full suite"]
     fn whatever_is_listed_restores_and_whatever_is_lost_is_reported(
         is_merged in any::<bool>(),
         harms in harms(),

@@ -3,8 +3,8 @@
 use super::*;
 use crate::facts::inventory::LaunchProblem;
 use crate::observe::access;
-use crate::plan::testing::KNOWLEDGE;
 use crate::spec::model::{Container, store_dir};
+use crate::testing::KNOWLEDGE;
 
 const UNIT: &str = "/etc/systemd/system/etcd.service";
 const COMPOSE: &str = "/opt/etcd/compose.yaml";

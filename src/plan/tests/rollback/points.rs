@@ -186,7 +186,7 @@ fn downgrade_is_offered_with_its_command_after_completion() {
 #[test]
 fn points_from_a_larger_cluster_are_refused() {
     let shrunk = completed("3.1.20", "3.2.32").every_facts(|facts| {
-        facts.data_dir.rollback_points[0].listed = (1..=5).map(crate::plan::testing::member_id).collect();
+        facts.data_dir.rollback_points[0].listed = (1..=5).map(crate::testing::member_id).collect();
     });
     let refusal = rollback_of(shrunk).after_run("3.1.20", "3.2.32").by_points().refused(&["rollback-points"]);
     assert!(

@@ -143,6 +143,7 @@ fn an_unreadable_run_may_mean_that_the_cluster_has_served() {
 }
 
 #[test]
+#[ignore = "full suite"]
 fn many_backup_runs_do_not_hide_earlier_runs() {
     let runs = Runs::new();
     runs.run("20260101T000000Z-a", &runs.plan, Some(runs.paused()));
