@@ -23,7 +23,7 @@ run_undo() {
   # Run every cleanup command, even if an earlier one fails.
   set +e
   for ((i = ${#undo[@]} - 1; i >= 0; i--)); do eval "${undo[i]}"; done
-  if [[ -n ${QUORATE_KEEP:-} || ($status != 0 && $status != 77 && -n ${QUORATE_KEEP_FAILED:-}) ]]; then
+  if [[ -n ${QUORATE_KEEP:-} || ($status != 0 && -n ${QUORATE_KEEP_FAILED:-}) ]]; then
     echo "kept: $WORK"
   else
     rm -rf "$WORK"
@@ -42,36 +42,7 @@ fail() {
   exit 1
 }
 
-# skip REASON: this machine cannot run the test. skip_for_now REASON: it could, so CI counts the skip as a failure.
-skip() {
-  echo "SKIP-CANNOT: $*"
-  exit 77
-}
-skip_for_now() {
-  echo "SKIP: $*"
-  exit 77
-}
-
-# Ends the script here, unless tests/run --full has it in its sample.
-rest_only_in_full_suite() { [[ -n ${QUORATE_TEST_FULL:-} ]] || end_after_first_part --full; }
-# The same for a part that repeats the script on another version.
-rest_only_in_exhaustive_suite() { [[ -n ${QUORATE_TEST_EXHAUSTIVE:-} ]] || end_after_first_part --exhaustive; }
-# tests/run looks for this line, and marks the script's result.
-end_after_first_part() {
-  echo "FIRST-PART-ONLY: tests/run $1 runs the rest"
-  exit 0
-}
-
-# sample WORD...: prints the one that QUORATE_TEST_SEED chooses, or all of them in the exhaustive suite.
-sample() { sample_every $# "$@"; }
-# sample_every N WORD...: the same for every Nth word.
-sample_every() {
-  local step=$1 words=("${@:2}") index
-  [[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || step=1
-  for ((index = ${QUORATE_TEST_SEED:-0} % step; index < ${#words[@]}; index += step)); do echo "${words[index]}"; done
-}
-
-need_root() { [[ $(id -u) == 0 ]] || skip "needs root"; }
+need_root() { [[ $(id -u) == 0 ]] || fail "needs root"; }
 
 . "$TESTS/assertions.sh"
 
@@ -169,11 +140,7 @@ use_fast_cipher() {
   [[ ${QUORATE_PROFILE:-} == release ]] || printf '%s\n' 'Host *' '  Ciphers aes128-gcm@openssh.com,aes256-gcm@openssh.com' \
     '  KexAlgorithms curve25519-sha256,ecdh-sha2-nistp256' >>"$1"
 }
-# install_engines ARG...: runs tests/lab/install-engines.
-install_engines() {
-  command -v micromamba >/dev/null || skip "needs micromamba, to install Compose from conda-forge"
-  "$TESTS/lab/install-engines" "$@"
-}
+install_engines() { "$TESTS/lab/install-engines" "$@"; }
 on_host() { "$TESTS/lab/exec" "$@"; }
 
 # lab_etcd VERSION [OPTION...]: installs etcd without quorate (see tests/lab/install-etcd). Sets ENDPOINTS, UNIT,
@@ -182,8 +149,6 @@ lab_etcd() { lab_install etcd "$@"; }
 # lab_install etcd|static-pods|containers|kubernetes VERSION [ARG...]: runs tests/lab/install-KIND, and sets the
 # variables that it writes. All but `etcd` need `start_lab N --containers`.
 lab_install() {
-  [[ $1 == etcd || $1 == containers && $3 != *compose* && $3 != quadlet ]] || command -v micromamba >/dev/null ||
-    skip "needs micromamba, to install Kubernetes or Compose from conda-forge"
   "$TESTS/lab/install-$1" "${@:2}"
   shift
   # shellcheck source=/dev/null
@@ -224,8 +189,7 @@ stop_writer() {
   local name=$1 expected=${2:-0} status=0 pid=writer_$1
   touch "$WORK/$name/stop"
   wait "${!pid}" || status=$?
-  # Prefix a deliberate loss, so that tests/run does not report it as a result.
-  sed "s/^/$([[ $expected == 0 ]] || echo 'as intended: ')/" "$WORK/$name/stderr"
+  cat "$WORK/$name/stderr"
   [[ $status == "$expected" ]] || fail "the writer exited with $status, expected $expected"
 }
 

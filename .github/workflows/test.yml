@@ -10,9 +10,17 @@ permissions:
   contents: read
 
 jobs:
+  quickstart:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
+      - run: examples/quickstart/run
+
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       - uses: mamba-org/setup-micromamba@add3a49764cedee8ee24e82dfde87f5bc2914462 # v2.0.7
@@ -22,9 +30,7 @@ jobs:
         run: |
           rustup toolchain install 1.100 --profile minimal --component clippy,rustfmt
           rustup default 1.100
-      # It has its own selection of features, and the tests reuse its dependencies.
-      - run: examples/quickstart/run
       # The lab hosts are bootstrapped from Debian's archive.
       - run: sudo apt-get update && sudo apt-get install -y debian-archive-keyring
       # The tests on booted hosts need root.
-      - run: sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" CI=true .ci/run
+      - run: sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" .ci/run

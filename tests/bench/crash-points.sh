@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Kills the controller at every possible point, one at a time, on real etcd.
 #
-#   tests/bench/crash-points.sh [upgrade|rollback|restore] [FIRST [STEP] | sample]
+#   tests/bench/crash-points.sh [upgrade|rollback|restore] [FIRST [STEP]]
 #
 # The command is an upgrade from 3.1.20 to 3.2.32, a rollback to rollback points, or a restore, each on three plain
 # processes. It gets SIGKILL:
@@ -12,17 +12,10 @@
 # The same command is then run again. It must finish with no acknowledged write lost and the same data on all members.
 # Every case starts from the same directories. FIRST and STEP select every STEPth point. All points take an hour. Prints
 # one line per point, and then the totals.
-#
-# `sample` is for tests/run. The simulator tries every point, so this takes every eleventh, from one that QUORATE_TEST_SEED
-# chooses, unless the suite is exhaustive. The number is prime, so that it does not hit the same point of each member.
 . "$(dirname "$0")/../prelude.sh"
 use_support restore rollback
 
 what=${1:-upgrade} first=${2:-1} step=${3:-1}
-if [[ $first == sample ]]; then
-  [[ -n ${QUORATE_TEST_EXHAUSTIVE:-} ]] || step=11
-  first=$((${QUORATE_TEST_SEED:-0} % step + 1))
-fi
 command -v strace >/dev/null || fail "needs strace"
 
 # --- Each command, and the check that must pass after it

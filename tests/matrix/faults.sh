@@ -34,17 +34,14 @@ fault_data_gone() {
 }
 remove_data() {
   "${RUNTIME}_stop" "$1"
-  if [[ $DISK == "$DATA" ]]; then at "$1" "rm -r $DATA/member"; else at "$1" "rm -r $DATA"; fi
+  if [[ $DISK == "$DATA" ]]; then harm "$1" "lose_data $DATA"; else at "$1" "rm -r $DATA"; fi
 }
 
-# The meta pages are left, and point beyond the end of the file.
-fault_db_truncated() { damage "truncate -s 16384 $DATA/member/snap/db" 'SIGBUS|panic|"fatal"| C \| ' "$@"; }
+fault_db_truncated() { damage "truncate_database $DATA" 'SIGBUS|panic|"fatal"| C \| ' "$@"; }
+fault_wal_corrupt() { damage "corrupt_log $DATA $SEED_MARK" 'crc mismatch' "$@"; }
 
-# Changes one byte of a value in the middle of the log. etcd would repair damage at the end, as a torn write.
-fault_wal_corrupt() {
-  damage "wal=\$(echo $DATA/member/wal/*.wal) && offset=\$(grep -abo -m 1 $SEED_MARK \$wal | sed -n '1s/:.*//p') &&
-    printf '#' | dd of=\$wal bs=1 seek=\$offset conv=notrunc status=none" 'crc mismatch' "$@"
-}
+# harm HOST COMMAND: runs a command that uses the functions of damage.sh.
+harm() { at "$1" "$(<"$TESTS/matrix/damage.sh")"$'\n'"$2"; }
 
 # damage COMMAND PATTERN HOST...: crashes the members with their data changed by COMMAND, as a power cut might. They
 # are restarted in a loop, and must log PATTERN.
@@ -54,7 +51,7 @@ damage() {
   BROKEN=("${@:3}")
   for host in "${BROKEN[@]}"; do
     pids[$host]=$("${RUNTIME}_pid" "$host")
-    at "$host" "kill -STOP ${pids[$host]} && $1"
+    harm "$host" "kill -STOP ${pids[$host]} && $1"
   done
   for host in "${BROKEN[@]}"; do at "$host" "kill -9 ${pids[$host]}"; done
   for host in "${BROKEN[@]}"; do retry 30 "$host logs $2" has_logged "$host" "$2"; done
@@ -101,7 +98,7 @@ fault_unstarted_voter() {
   for host in "$@"; do
     retry 30 "$host has left" remove_member "$host"
     "${RUNTIME}_stop" "$host"
-    at "$host" "rm -r $DATA/member"
+    harm "$host" "lose_data $DATA"
   done
   retry 30 "$1 is listed again" add_member "$1"
 }

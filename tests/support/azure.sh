@@ -9,7 +9,7 @@ BLOB_KEY=$(printf dummy-secret | base64)
 start_azurite() {
   local name azurite
   for name in "${!AZURE_@}" "${!ARM_@}" "${!IDENTITY_@}"; do unset "$name"; done
-  azurite=$("$TESTS/fixtures/azurite") || skip_for_now "Azurite cannot be installed"
+  azurite=$("$TESTS/fixtures/azurite")
   BLOB_PORT=$("$TESTS/tools/free-ports" 1)
   BLOB_ENDPOINT=${1:-http}://127.0.0.1:$BLOB_PORT/testing
   BLOB_SAS=$(sas_token rwdlc)

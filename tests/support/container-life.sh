@@ -105,7 +105,7 @@ crash_for_good() {
 
 changes_members() {
   local host id
-  for host in $(sample h1 h2 h3); do
+  for host in h1 h2 h3; do
     log "$host is replaced"
     id=$(member_id "$host")
     run_expect 0 quorate apply -auto-approve "-replace=$host"
@@ -139,19 +139,15 @@ repairs() {
   changes_members
 }
 
-# container_life PART...: upgrades and rolls back, and adds a sample of the parts bad-image, maintains and repairs. Each
-# script lists them in another order, so that they take different ones.
 container_life() {
-  local parts
-  parts=$(sample "$@")
   each_lab_host save_definitions
   run_expect 0 quorate status
   refuses_early
   start_writer life "$ENDPOINTS" "${WRITER_TLS[@]}"
-  [[ $parts != *bad-image* ]] || rolls_back_a_bad_image
+  rolls_back_a_bad_image
   resumes_an_upgrade
   stop_writer life
   rolls_back
-  [[ $parts != *maintains* ]] || maintains
-  [[ $parts != *repairs* ]] || repairs
+  maintains
+  repairs
 }

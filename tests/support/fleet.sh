@@ -1,11 +1,13 @@
 # shellcheck shell=bash
 # A spec of several one-member clusters of plain processes. Source it after tests/support/lib.sh.
 
+# use_fleet_spec [VERSION]
+# shellcheck disable=SC2120 # the version is optional
 use_fleet_spec() {
   SPEC=$WORK/fleet
   mkdir -p "$SPEC"
   on_exit "$TESTS/cluster/stop" "$SPEC"
-  printf 'variable "release" {\n  default = "3.1.20"\n}\n' >"$SPEC/variables.hcl"
+  printf 'variable "release" {\n  default = "%s"\n}\n' "${1:-3.1.20}" >"$SPEC/variables.hcl"
 }
 
 # add_cluster NAME [LINE...]: declares a cluster in NAME.hcl, with LINEs in its block. CONNECTION replaces the local one.

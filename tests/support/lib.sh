@@ -195,7 +195,7 @@ close_watch() {
 has_watch_streams() { curl -fsS -m 2 "$(endpoint m1)/metrics" | grep -x "etcd_debugging_mvcc_watch_stream_total $1"; }
 
 # etcdctl3 ARG...: runs etcdctl with the v3 API against all members of a process spec.
-etcdctl3() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.2.32)/etcdctl" --endpoints "$(endpoints)" "$@"; }
+etcdctl3() { etcdctl_at "$(endpoints)" "$@"; }
 
 # put_data_v2 URL, put_data_v3: write a sample of every kind of data that a cluster can have.
 put_data_v2() {

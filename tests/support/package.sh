@@ -18,7 +18,6 @@ install_command() {
 
 # Sets SYFT to a program that reads SBOMs and shares no code with .ci/sbom.
 use_syft() {
-  command -v micromamba >/dev/null || skip "needs micromamba, to install syft from conda-forge"
   # shellcheck disable=SC2034 # for the caller
   SYFT=$("$TESTS/fixtures/conda" syft=1.44.0)/syft
   export SYFT_CHECK_FOR_APP_UPDATE=false

@@ -1,9 +1,6 @@
 # shellcheck shell=bash
 # Helpers for the tests of `quorate rehearse`. Source it after tests/support/lib.sh.
 
-isolate=(unshare --net --pid --fork --mount-proc true)
-"${isolate[@]}" 2>/dev/null || unshare --map-root-user "${isolate[@]}" 2>/dev/null || skip "needs network and PID namespaces"
-
 # The processes and files of all clones of $SPEC.
 clone_processes() { exits_with '0|1' pgrep -f "$SPEC/[.]quorate/clone-"; }
 clone_is_gone() { ! compgen -G "$SPEC/.quorate/clone-*" >/dev/null && prints_nothing clone_processes; }

@@ -34,10 +34,11 @@ sequence() {
   done
 }
 put_v2() { curl -fsS -m 3 -X PUT -d "value=$2" "$1/v2/keys/$2"; }
+# From etcd 3.4 on, V3_GATEWAY must be v3.
 put_v3() {
   local key
   key=$(printf '%s' "$2" | base64)
-  curl -fsS -m 3 "$1/v3alpha/kv/put" -d "{\"key\":\"$key\",\"value\":\"$key\"}"
+  curl -fsS -m 3 "$1/${V3_GATEWAY:-v3alpha}/kv/put" -d "{\"key\":\"$key\",\"value\":\"$key\"}"
 }
 
 # data_of MEMBER API: prints the member's local data, without a quorum read.
@@ -45,8 +46,7 @@ data_of() {
   case $2 in
     v2) curl -fsS -m 10 "$(endpoint "$1")/v2/keys/?recursive=true&sorted=true" | jq -cS 'del(.. | .ttl?)' ;;
     v3)
-      ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.2.32)/etcdctl" --endpoints "$(endpoint "$1")" \
-        get --prefix "" --consistency=s -w json | jq -cS '[.kvs[] | [.key, .value, .mod_revision, .lease]]'
+      etcdctl_at "$(endpoint "$1")" get --prefix "" --consistency=s -w json | jq -cS '[.kvs[] | [.key, .value, .mod_revision, .lease]]'
       ;;
   esac
 }

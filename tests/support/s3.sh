@@ -7,7 +7,7 @@
 start_s3() {
   local name
   for name in "${!AWS_@}"; do unset "$name"; done
-  WEED=$("$TESTS/fixtures/conda" seaweedfs=4.18)/weed || skip_for_now "seaweedfs cannot be installed"
+  WEED=$("$TESTS/fixtures/conda" seaweedfs=4.18)/weed
   mapfile -t S3_PORTS < <("$TESTS/tools/free-ports" 8)
   S3_ENDPOINT=http://127.0.0.1:${S3_PORTS[0]}
   export AWS_ACCESS_KEY_ID=dummy AWS_SECRET_ACCESS_KEY=dummy-secret AWS_ENDPOINT_URL=$S3_ENDPOINT AWS_EC2_METADATA_DISABLED=true

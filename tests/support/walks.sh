@@ -9,9 +9,8 @@ walker() {
   fail "a walk has failed"
 }
 
-# seeds FULL EXHAUSTIVE: prints a range of that many seeds, which starts after QUORATE_TEST_SEED.
+# seeds FIRST LAST: prints this range of the night's hundred seeds. QUORATE_TEST_SEED is the number of the night.
 seeds() {
-  local count=$1 base=${QUORATE_TEST_SEED:-0}
-  [[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || count=$2
-  echo "$((base + 1))-$((base + count))"
+  local base=$((${QUORATE_TEST_SEED:-0} * 100))
+  echo "$((base + $1))-$((base + $2))"
 }

@@ -8,6 +8,8 @@ use crate::spec::{APP, GIB};
 use crate::steps::{Fault, HandChange};
 use crate::{Checked, shell};
 
+const DAMAGE: &str = include_str!("../../matrix/damage.sh");
+
 /// The healthy members. Harm is done only to these, and never to the last of them, so that some data always survives.
 pub struct Targets {
     members: Vec<(Slot, Endpoint)>,
@@ -43,17 +45,13 @@ impl Targets {
             }
             Fault::SmallMtu => return self.drop_large_packets(client, number),
             Fault::Stopped => "true".to_owned(),
-            Fault::DataGone => "rm -r \"$data/member\"".to_owned(),
-            Fault::DbTruncated => "truncate -s 16384 \"$data/member/snap/db\"".to_owned(),
-            // etcd would repair damage at the end of the log, as a torn write. A new member may have no value there yet.
-            Fault::WalCorrupt => format!(
-                r#"wal=$(ls "$data"/member/wal/*.wal | tail -n 1) && offset=$(grep -abo {VALUE} "$wal" | head -n -3 | sed -n '1s/:.*//p')
-                [ -z "$offset" ] || printf '#' | dd of="$wal" bs=1 seek="$offset" conv=notrunc status=none"#
-            ),
+            Fault::DataGone => r#"lose_data "$data""#.to_owned(),
+            Fault::DbTruncated => r#"truncate_database "$data""#.to_owned(),
+            Fault::WalCorrupt => format!(r#"corrupt_log "$data" {VALUE}"#),
         };
         let Some(slot) = self.take(number) else { return Ok(false) };
         client.hosts.kill(slot)?;
-        client.hosts.run(slot, &damage)?;
+        client.hosts.run(slot, &format!("{DAMAGE}\n{damage}"))?;
         // A crash or a power cut ends with a start.
         if matches!(fault, Fault::DbTruncated | Fault::WalCorrupt) {
             client.hosts.start_member(slot)?;

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Rotates the etcd CA of a one-node Kubernetes, and checks that the API server and `kubeadm upgrade` still work.
-# suite: sampled
-# runs: first
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pods certificates
 

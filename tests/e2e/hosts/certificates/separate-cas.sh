@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Adopts systemd members that have one CA for clients and another for peers. A spec with one CA is refused, and the
 # suggested block renews the peer certificates with theirs.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support certificates
 

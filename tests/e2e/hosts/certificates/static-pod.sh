@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Renews the certificates of kubeadm static pods with the CA on their hosts, and rotates that CA, under the writer.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pods certificates
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Renews certificates and rotates the CA of adopted systemd members under the writer. Then adds a member, and creates a
 # cluster, with issued certificates.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support lab-members certificates
 

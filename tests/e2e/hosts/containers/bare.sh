@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Runs every command on members that only `docker run` or `podman run` has started.
-# suite: sampled
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers container-life
 
@@ -31,7 +30,8 @@ run_expect 0 quorate drift
 
 rolls_back
 assert_eq "$(each_lab_host configuration)" "$before" "the configurations"
-for part in $(sample repairs maintains); do "$part"; done
+repairs
+maintains
 assert_eq "$(each_lab_host configuration)" "$before" "the configurations"
 
 log "a reboot starts the container, and not the old one"

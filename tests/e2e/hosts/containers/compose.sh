@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Runs every command on a cluster under Docker Compose, with named volumes and published ports on two hosts, and the
 # host's network and an environment map on the third. One host has its own project name and another service.
-# suite: sampled
-# runs: first
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers container-life
 
@@ -16,7 +16,7 @@ wait_for 20 "the cluster is healthy again" lab_etcdctl endpoint health
 import_lab compose
 assert_contains "$(cat "$SPEC/cluster.hcl")" 'compose_file = "/opt/etcd/compose.yaml" service = "etcd"'
 
-container_life maintains repairs bad-image
+container_life
 assert_eq "$(on_host h3 pgrep -x pause)" "$other_pid" "the process of the other service"
 assert_eq "$(on_host h3 "docker ps -a --format '{{.Names}}'" | sort | xargs)" "custom-etcd-1 custom-other-1" "the containers of h3"
 

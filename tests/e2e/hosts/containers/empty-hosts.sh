@@ -1,13 +1,19 @@
 #!/usr/bin/env bash
 # Restores each kind of container onto an empty host, first as a copy.
-# suite: sampled
+# suite: nightly compose
+# suite: nightly bare-docker
+# suite: nightly bare-podman
+# suite: nightly quadlet
+# suite: nightly docker
+# suite: nightly kubespray
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers rebuild
 accept backup-unproved old-members-stopped
 
 start_lab 2 --containers
 "$TESTS/lab/registry" 3.5.37
-kind=${KIND:-$(sample kubespray compose bare-docker bare-podman quadlet docker | tail -n 1)}
+kind=$1
 lab_install containers 3.5.37 "$kind" --hosts h1
 case $kind in
   bare-podman | quadlet) lab_function lab_load_images h2 podman 3.5.37 ;;

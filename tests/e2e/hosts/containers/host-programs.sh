@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # A program that only a host has supplied gets none of the controller's files, network and environment: in a test restore, in the
 # assembly of a v2 backup and in a rehearsal, in namespaces and under Landlock.
+# suite: full
+# needs: landlock
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers rehearse
 
@@ -50,7 +52,6 @@ run_expect 1 unconfined restart -auto-approve
 assert_contains "$ERR" "(host-programs)"
 assert_no_file "$marker"
 sed -i 's/tools = "keep"/require_sandbox = true/' "$SPEC/cluster.hcl"
-rest_only_in_full_suite
 
 log "a rehearsal, whose check has the user's files"
 add_to_cluster 'settings = { snapshot-count = 4321 }'
@@ -81,33 +82,27 @@ backs_up
 
 log "without namespaces, as in a container"
 IN_NET=("$TESTS/lab/net" setpriv '--bounding-set=-sys_admin,-setfcap')
-if quorate backup >"$WORK/probe" 2>&1; then
-  assert_no_file "$marker"
-  restores_v2
-else
-  assert_contains "$(<"$WORK/probe")" "(host-programs)"
-  echo "note: this kernel has no complete Landlock"
-fi
+run_expect 0 quorate backup
+assert_no_file "$marker"
+restores_v2
 
 # on_landlock ABI ARGUMENT...: runs quorate without namespaces, on a kernel that reports this version of Landlock.
 on_landlock() {
   "${IN_NET[@]}" strace -f -qq --seccomp-bpf -o /dev/null -e trace=landlock_create_ruleset \
     -e "inject=landlock_create_ruleset:retval=$1:when=1" "$QUORATE" -chdir="$SPEC" "${@:2}"
 }
-if command -v strace >/dev/null && has_text "$(<"$WORK/probe")" "test restore"; then
-  sed -i 's/require_sandbox = true/tools = "keep"/' "$SPEC/cluster.hcl"
-  log "a Landlock that lets a program empty files is no sandbox"
-  run_expect 1 on_landlock 2 restart -auto-approve
-  assert_contains "$ERR" "(host-programs)"
-  run_expect 0 on_landlock 2 backup
-  assert_not_contains "$OUT" "test restore"
+sed -i 's/require_sandbox = true/tools = "keep"/' "$SPEC/cluster.hcl"
+log "a Landlock that lets a program empty files is no sandbox"
+run_expect 1 on_landlock 2 restart -auto-approve
+assert_contains "$ERR" "(host-programs)"
+run_expect 0 on_landlock 2 backup
+assert_not_contains "$OUT" "test restore"
 
-  log "under one that covers neither TCP nor Unix sockets, the program still reaches neither"
-  run_expect 0 on_landlock 3 backup
-  assert_contains "$OUT" "test restore"
-  assert_no_file "$marker"
-  sed -i 's/tools = "keep"/require_sandbox = true/' "$SPEC/cluster.hcl"
-fi
+log "under one that covers neither TCP nor Unix sockets, the program still reaches neither"
+run_expect 0 on_landlock 3 backup
+assert_contains "$OUT" "test restore"
+assert_no_file "$marker"
+sed -i 's/tools = "keep"/require_sandbox = true/' "$SPEC/cluster.hcl"
 
 log "the programs of a declared archive are used instead"
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37

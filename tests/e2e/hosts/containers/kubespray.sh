@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Imports a Docker cluster in kubespray's layout, and upgrades it from preloaded images under a writing client. Only the
 # image's tag and an option that 3.6 drops change on the hosts.
-# runs: first
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers pages
 

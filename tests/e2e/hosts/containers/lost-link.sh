@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Upgrades containers through a vanished controller and a lost link. QUORATE_TEST_LAYOUT chooses another layout.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers link
 

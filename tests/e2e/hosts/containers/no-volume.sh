@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A member whose data is on no volume is imported and backed up, but never restarted.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers
 

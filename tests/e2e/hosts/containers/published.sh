@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Takes Compose files as projects publish them through import, backup, restore and upgrade, unchanged. Three members on one host have no
 # published port and share their image through an anchor. Other files have a member next to its application, and a start script.
-# suite: sampled
-# runs: first
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers
 

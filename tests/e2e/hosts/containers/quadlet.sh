@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Imports, upgrades and restarts a member whose unit Quadlet generates.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers
 

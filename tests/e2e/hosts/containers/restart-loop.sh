@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A container whose etcd crashes at every start stays down after Quorate's stop, whenever in the loop that stop arrives.
 # `status` names the cause at any moment of the loop, however long the log has grown.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers
 
@@ -15,8 +15,7 @@ cat lib-common.sh ../../host/{paths,files,programs}.sh >"$WORK/stop.sh"
 grep -e '(container) => ' -e ' STOP_CONTAINER = ' ../scripts.rs | grep -o '[^"]*\.sh' | xargs cat >>"$WORK/stop.sh"
 echo 'main "$@" </dev/null' >>"$WORK/stop.sh"
 
-rounds=5
-[[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || rounds=15
+rounds=15
 for pair in h1:podman h2:docker; do
   host=${pair%:*} engine=${pair#*:}
   on_host "$host" "$engine stop -t 0 etcd && truncate -s 9000 $DATA/member/snap/db"

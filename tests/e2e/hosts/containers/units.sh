@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # Runs every command on a TLS cluster whose units start etcd in three ways: by a wrapper script, with `docker run` and
 # other paths in the container, and with podman.
-# suite: sampled
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers container-life
 
@@ -28,5 +27,5 @@ refused_after_edit /usr/local/bin/etcd '/-v .var.lib.etcd/d' data-dir-as-declare
 # shellcheck disable=SC2016 # for the wrapper script
 refused_after_edit /usr/local/bin/etcd 's/etcd:3.5.37-0/etcd:$TAG/; 1a TAG=3.5.37-0' container-replaceable "without variables"
 
-container_life bad-image maintains repairs
+container_life
 removes_a_member

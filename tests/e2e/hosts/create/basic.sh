@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Creates a cluster of systemd units on empty hosts. The full suite upgrades it by one minor version, and checks that
+# Creates a cluster of systemd units on empty hosts. Upgrades it by one minor version, and checks that
 # creation is refused on hosts with traces of an existing member.
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 # Removes everything that quorate or the test put on a host.
@@ -144,11 +144,10 @@ fixed_creation() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32 3.5.37
 start_lab 3
 use_lab_spec created create
-[[ -z ${QUORATE_TEST_FULL:-} ]] || existing_traces
+existing_traces
 log "keys that only root can read"
 keys_of_root
 created
-rest_only_in_full_suite
 upgraded
 log "a creation with a mistake in the spec"
 each_lab_host clear_host

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Destroys a systemd cluster, one of whose data directories is a mount point. Then creates it again, restores and cleans it.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37

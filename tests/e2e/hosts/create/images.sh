@@ -1,12 +1,15 @@
 #!/usr/bin/env bash
 # Creates, upgrades, destroys and restores a cluster with TLS: as static pods, or in containers of Docker or podman.
-# suite: sampled
+# suite: nightly pod
+# suite: nightly docker
+# suite: nightly podman
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers rebuild
 
 start_lab 3 --containers
 "$TESTS/lab/registry" 3.5.37 3.6.18
-kind=${KIND:-$(sample pod docker podman | tail -n 1)}
+kind=$1
 if [[ $kind == pod ]]; then
   lab_install static-pods 3.5.37 --hosts h1
   on_host h1 'rm /etc/kubernetes/manifests/etcd.yaml; while pgrep -x etcd; do sleep 1; done; rm -r /var/lib/etcd'

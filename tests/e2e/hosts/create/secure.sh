@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # The first spec of the manual creates a cluster that only its clients can use. Its hosts lack curl, openssl, ss and setpriv: the main
 # jobs work there, and no check passes without being made.
-# runs: first
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
 
-old=3.5.33 new=3.5.37
+old=3.5.37 new=3.6.18
 "$TESTS/fixtures/release-dir" "$RELEASES" "$old" "$new"
 start_lab 3
 for host in h1 h2 h3; do
@@ -15,7 +15,7 @@ SPEC=$WORK/spec
 mkdir "$SPEC"
 git init -q "$SPEC"
 page_blocks how-to/create#create-a-cluster hcl |
-  sed -e "s/10\.0\.0\./10.77.0./; s/$new/$old/" -e "/become/a config_file = \"$LAB_DIR/ssh_config\"" \
+  sed -e "s/10\.0\.0\./10.77.0./" -e "/become/a config_file = \"$LAB_DIR/ssh_config\"" \
     -e "\$i release { url = \"file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz\" }" \
     -e '$i rollout { soak = "0s" }' -e '$i backup { to = "backups" }' >"$WORK/secure.hcl"
 run_expect 0 quorate cert init

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A setup record that was added to the store is ignored if it is unsigned or dated in the future. Otherwise the plan of a
 # rebuild names its files, and says that nothing proves it.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers rebuild
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The members that a recovery has lost return without a route to the survivor, and serve as a second cluster.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # An imported cluster with TLS gets another CA after its last backup. A drill and a rebuild install what holds now, also
 # after a failed attempt.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers rebuild
 accept backup-unproved old-members-stopped users-go-back

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A distant host gets a whole turn at once. The member comes back if the controller vanishes in the middle of it, and no stop waits
 # for an open watch. The snapshots of a large database come side by side, and still show a member that differs.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support link
 
@@ -36,8 +37,6 @@ lab_at_version 3.6.18
 each_lab_host assert_no_timer
 assert_no_changes 3.6.18
 stop_writer distant
-
-rest_only_in_full_suite
 
 log "a large database, which differs on one member"
 host_etcdctl h1 put /app/config original >/dev/null

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Upgrades 3.5 to 3.6 under a writing client. The controller vanishes between a swap and the start, and the next run loses its
-# link. The full suite does both at each member's stop.
-# runs: first
+# link. Both happen at each member's stop.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support link
 
@@ -31,8 +31,7 @@ add_holding_hook
 # shellcheck disable=SC2153 # from etcd.env
 start_writer link "$ENDPOINTS" --api v3
 
-turns=(1)
-[[ -z ${QUORATE_TEST_FULL:-} ]] || turns=(1 2 3)
+turns=(1 2 3)
 for turn in "${turns[@]}"; do
   log "turn $turn: the controller vanishes, and the host returns to the whole old member"
   vanishes_after_swap
@@ -60,7 +59,6 @@ lab_at_version 3.6.18
 each_lab_host assert_no_timer
 assert_no_changes 3.6.18
 stop_writer link
-rest_only_in_full_suite
 
 log "a command that only reads does not wait, and a run gives up with one cause and one command"
 sed -i 's/^  rollout {$/&\n    link_timeout = "10s"/' "$SPEC/cluster.hcl"

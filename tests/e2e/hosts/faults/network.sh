@@ -2,8 +2,7 @@
 # Network and account failures: unreachable hosts and ports, a member partitioned from its peers, a member whose version
 # the leader cannot query, rejected keys, shells and sudo, and login banners. Each failure gets its own diagnosis and
 # hint. The writing client loses nothing, and apply finishes once the failure is over.
-# suite: sampled
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support faults
 

@@ -2,7 +2,7 @@
 # Hosts lose power while their member is being upgraded: when it is stopped, swapped or starting. systemd starts
 # whichever binary is installed, apply finishes, and the writing client loses nothing. A unit that is not enabled gets a
 # warning.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support faults
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A member that responds but does not replicate is no spare, and a link that a restart breaks keeps the next member running.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A run says what it waits for, gives up on a member whose peer certificate is rejected, and ends its wait on SIGTERM.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Clusters on different hosts are changed at the same time. Two that reach one host under different names are not.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support fleet
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Runs examples/fleet on a one-node Kubernetes: the Indexed Job sweeps two real clusters and one that is down, stores its
 # results in S3, and `drift -collect` merges them. The image is a release's, with this build of quorate.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support fleet s3
 

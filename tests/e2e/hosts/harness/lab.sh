@@ -2,8 +2,7 @@
 # Tests the lab itself: hosts boot, etcd becomes healthy with every installation style, a hand-written rolling upgrade
 # loses no writes, hosts survive power cuts and reboots, and the lab leaves nothing behind.
 # The other scripts depend on the same things.
-# suite: exhaustive
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 boots_three_hosts() {

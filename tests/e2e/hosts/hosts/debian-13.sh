@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Runs the main jobs on Debian 13, with OpenSSH 10 and its penalties, sudo-rs and uutils.
-# suite: full
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support link
 accept locks-go-back revisions-go-back

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # The helpers of the scripts for hosts, as root, in a directory of another account and under each shell. Needs no lab.
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
-need_root
 
 other=4100
 cat "$REPO"/src/host/{paths,files,programs}.sh "$REPO/src/runtime/scripts/lib-patch.sh" >"$WORK/helpers"
@@ -112,13 +112,10 @@ races_are_lost_by_the_other_account() {
 }
 
 mkdir "$WORK/busybox"
-shells=(dash bash)
-if command -v busybox >/dev/null; then
-  shells+=(busybox)
-  for applet in cat chmod chown cp dd grep id ln ls mkdir mv readlink rm rmdir sleep stat sync touch; do
-    ln -s "$(command -v busybox)" "$WORK/busybox/$applet"
-  done
-fi
+shells=(dash bash busybox)
+for applet in cat chmod chown cp dd grep id ln ls mkdir mv readlink rm rmdir sleep stat sync touch; do
+  ln -s "$(command -v busybox)" "$WORK/busybox/$applet"
+done
 for name in "${shells[@]}"; do
   log "$name"
   shell=("$name") tools=$PATH

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Hosts whose sshd forwards nothing, and whose sudo asks for a password.
-# runs: first
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support certificates
 
@@ -48,7 +48,6 @@ assert_no_match "the password is stored" -rlF c0rrect "$SPEC"
 for host in h1 h2 h3; do assert_not_printed c0rrect on_host "$host" journalctl; done
 run_expect 0 quorate drift
 
-rest_only_in_full_suite
 start_writer hardened "$ENDPOINTS" --api v3
 for command in status backup "prepare-stop h1" "prepare-stop -release h1" "defrag -auto-approve" \
   "apply -auto-approve -replace=h2" "reboot -auto-approve"; do

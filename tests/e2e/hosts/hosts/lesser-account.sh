@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Other accounts on a host gain nothing from a run. The layout is that of Debian's package, where the account etcd owns the directory
 # around the data. Here the data is a link of that account's to another disk.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 old=3.5.33 new=3.5.37
@@ -74,7 +75,6 @@ assert_eq "$(roots_files)" "$before" "root's files after a restart"
 assert_not_printed quorate on_host h1 ls /root
 assert_eq "$(ask get key --print-value-only)" before "the key of the member, which must still run"
 as_etcd ln -sfn $disk $data
-rest_only_in_full_suite
 
 log "a restore in etcd's directory"
 run_expect 0 quorate backup -json -var release=$new

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Hosts like CoreOS and Flatcar, with a read-only /usr and etcd in /opt. The plan suggests another place for releases,
 # and the upgrade then runs normally.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 is_healthy() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/health" | grep true; }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Under enforcing SELinux, a member keeps its domain and its labels, also after a relabeling.
-# suite: exhaustive
-# runs: first
+# suite: nightly
+# needs: amd64
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers moves
 
@@ -15,9 +15,6 @@ assert_labels() { # VERSION DATA
   assert_eq "$(guest etcdctl get kept --print-value-only)" yes
 }
 
-need_root
-[[ $(uname -m) == x86_64 ]] || skip "the guest is for amd64"
-type qemu-system-x86_64 mmdebstrap >/dev/null || skip "needs the packages qemu-system-x86 and mmdebstrap"
 image=$("$TESTS/fixtures/selinux-image")
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.5.37
 port=$("$TESTS/tools/free-ports" 1)

@@ -2,8 +2,7 @@
 # Hosts with varied setups: a binary that is a link, belongs to a package, or has another owner and mode; units with
 # drop-ins, wrappers and Restart=always; read-only and noexec file systems; a memory limit; and a second etcd. Each
 # setup is preserved, refused or rolled back, and the second etcd is never touched.
-# suite: sampled
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support faults
 accept undone-by-owner
@@ -86,7 +85,7 @@ memory_hog_release() {
 out_of_memory() {
   local host
   for host in h1 h2 h3; do
-    "$TESTS/lab/power" "$host" memory 500 || { echo "note: this machine cannot limit the memory of a host" && return; }
+    "$TESTS/lab/power" "$host" memory 500
   done
   memory_hog_release
   run_expect 1 quorate apply -auto-approve -var release=3.2.32 -var "releases=$WORK/hungry"

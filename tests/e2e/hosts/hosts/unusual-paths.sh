@@ -2,7 +2,7 @@
 # Hosts with unusual paths: the unit is named by its alias and logs to a file, the data directory is a link, and the WAL
 # has its own small disk. The plan detects what will not fit, and the reason for a failed start is read from the log
 # file.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 ON_START='echo "2026-01-02 03:04:05.678901 E | odd: nobody expects this" >&2'

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A checkout that has missed the move of two members calls its spec outdated, and builds no second cluster.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37

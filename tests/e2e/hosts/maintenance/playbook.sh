@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # Runs the playbook of docs/how-to/hooks.md with Ansible, which reboots the lab's hosts under a writing client.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance
 
 start_lab 3
-command -v ansible-playbook >/dev/null || skip_for_now "needs ansible-core"
 lab_etcd 3.5.37
 use_lab_spec etcd adopt 'release = "3.5.37"'
 # Ansible's modules need Python, which the lab's image lacks.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Reboots lab hosts under a writing client. Every spec here names only lab hosts, so no broken refusal can reboot this machine.
-# runs: first
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance pages
 
@@ -58,7 +58,6 @@ note_done
 assert_eq "$(rebooted_since "$before")" "h1 h2"
 lab_at_version 3.5.37
 
-rest_only_in_full_suite
 log "a resumed run reboots no host twice, and runs the hooks that were left"
 for host in h1 h2 h3; do on_host "$host" "rm -f /root/after-start"; done
 before=$(boot_ids)

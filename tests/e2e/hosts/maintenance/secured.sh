@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs restart, defrag and allow_downtime on adopted systemd members with TLS and authentication.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance lab-members
 accept revisions-go-back users-go-back

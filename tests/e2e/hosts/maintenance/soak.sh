@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Runs the service of `maintain` through 60 simulated days, with seeded faults, kills, failing hooks and people at work.
-# suite: full
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance unattended
 

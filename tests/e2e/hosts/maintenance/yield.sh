@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # An unattended reboot yields to package managers, inhibitors and people, and a second fault during it is paged.
-# suite: full
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance unattended
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The table of the fault matrix covers every possible pair of values, and the scripts here run all of it. Needs no lab.
+# suite: default
 # shellcheck source=tests/matrix/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../matrix/lib.sh"
 
@@ -33,19 +34,8 @@ values() { xargs -n 1 <<<"$1" | sed 's/-majority$//' | sort -u; }
 assert_eq "$(functions layout)" "$(values "${DIMENSIONS[0]/statefulset/}")" layouts
 assert_eq "$(functions fault)" "$(values "${DIMENSIONS[1]} $(table_rows | awk '$NF == "advised" { print $3 }')")" faults
 
-# in_parts [OPTION...]: lists the cases of all part scripts.
-in_parts() {
-  grep -ho 'suite" [0-9/]*' "$TESTS"/e2e/hosts/matrix/part-*.sh | while read -r _ part; do
-    "$TESTS/matrix/run" --list --part "$part" "$@" '*'
-  done | cut -d' ' -f1 | sort
-}
-
-log "the parts add up to the table"
-assert_eq "$(in_parts)" "$(table_rows | cut -d' ' -f1 | sort)" "the cases of all parts"
-
-log "every sample has every layout, and every fault that damages data"
-for seed in 0 1 2; do
-  sampled=$(QUORATE_TEST_SEED=$seed in_parts --sample 3 | tr / '\n')
-  for value in ${DIMENSIONS[0]} ${DIMENSIONS[1]}; do grep -qx "$value" <<<"$sampled" || fail "seed $seed leaves out $value"; done
-done
+log "the nightly parts add up to the table"
+parts=$(sed -n 's/^# suite: nightly --part \(.*\) [*]$/\1/p' "$TESTS/e2e/hosts/matrix/rows.sh")
+in_parts=$(for part in $parts; do "$TESTS/matrix/run" --list --part "$part" '*'; done | cut -d' ' -f1 | sort)
+assert_eq "$in_parts" "$(table_rows | cut -d' ' -f1 | sort)" "the cases of all parts"
 echo "note: $(table_rows | wc -l) cases cover $(possible_pairs | wc -l) pairs"

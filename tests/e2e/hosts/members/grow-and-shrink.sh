@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Takes an adopted cluster from 3 to 5 to 3 members and replaces one, under a writing client. New members get the
 # layout of the existing ones.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support lab-members
 accept initial-cluster-outdated

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Repairs and grows an adopted cluster with TLS, a template unit, a separate WAL directory and a log file.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37

@@ -2,7 +2,7 @@
 # Replaces a member of an idle 3.6 cluster whose log is compacted, so that the learner starts from a raft snapshot that
 # no entry follows. It can then reject its own request to publish its name, with "too many requests", until the next
 # write. That is a race, so the replacement is repeated.
-# suite: sampled
+# suite: nightly
 # shellcheck source=tests/matrix/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../matrix/lib.sh"
 

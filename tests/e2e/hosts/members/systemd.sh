@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Adds, replaces and removes systemd members: in a cluster that quorate created, and in adopted ones.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support lab-members
 accept initial-cluster-outdated

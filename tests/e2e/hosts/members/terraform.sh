@@ -1,14 +1,13 @@
 #!/usr/bin/env bash
-# OpenTofu creates a cluster through examples/terraform-module. In the full suite, it then replaces all three machines under a
+# OpenTofu creates a cluster through examples/terraform-module. It then replaces all three machines under a
 # writing client.
-# runs: first
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pages
 
-need_root
-"$TESTS/tools/from-conda" tofu version >/dev/null || skip "needs OpenTofu, or micromamba to install it"
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.6.18
-if [[ -n ${QUORATE_TEST_FULL:-} ]]; then start_lab 6; else start_lab 3; fi
+start_lab 6
 root=$WORK/infra SPEC=$WORK/infra/etcd
 mkdir -p "$SPEC" "$root/module" "$WORK/bin"
 cp "$TESTS/specs/machines/main.tf" "$root/"
@@ -41,8 +40,6 @@ run_expect 0 tofu_apply 0
 assert_eq "$(voters 11)" "m1@11 m2@12 m3@13"
 git -C "$root" init -q
 assert_no_output "files of the state that git sees" git -C "$root" status --porcelain -uall etcd/.quorate
-
-rest_only_in_full_suite
 
 "$TESTS/lab/power" h6 off
 start_writer moving "$(printf 'http://10.77.0.%s:2379\n' 11 12 13 14 15 16 | paste -sd,)" --api v3

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A trial start gets the unit's runtime directory and credentials, and never runs a copy of a member on the host's network.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 accept revisions-go-back
 

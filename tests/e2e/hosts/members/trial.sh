@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Repairs adopted systemd members whose start would fail, or fails although its trial passed.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # With unlisted_members = "remove", a name of an adopted cluster moves to another host, through a kill and a saved plan.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance
 

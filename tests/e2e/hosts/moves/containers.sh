@@ -1,14 +1,18 @@
 #!/usr/bin/env bash
 # Moves the data and the WAL of each kind of container, and back.
-# suite: sampled
+# suite: nightly static-pods
+# suite: nightly kubespray
+# suite: nightly docker
+# suite: nightly podman
+# suite: nightly compose
+# suite: nightly compose-env
+# suite: nightly bare-docker
+# suite: nightly bare-podman
+# suite: nightly quadlet
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers moves
 accept data-not-durable
-
-if [[ $# -eq 0 ]]; then
-  for kind in $(sample_every 3 static-pods kubespray docker podman compose compose-env bare-docker bare-podman quadlet); do "$0" "$kind"; done
-  exit
-fi
 
 log "$1"
 start_lab 1 --containers

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # One apply replaces all three machines of a Kubernetes' external etcd, with the hook of examples/kubeadm-external.
-# suite: sampled
-# runs: first
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers lab-members certificates
 

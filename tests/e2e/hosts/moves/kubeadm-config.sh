@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # With update_kubeadm, the real `kubeadm upgrade` keeps the version, the options and the data directory of a run.
-# suite: sampled
-# runs: first
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers moves
 

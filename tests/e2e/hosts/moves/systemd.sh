@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Moves the data of a sandboxed unit to another disk: wrong targets, a failed start, a boot without the disk, and a full disk.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers moves maintenance pages
 accept data-not-durable

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Cuts off each thing that quorate reads, in turn, from a cluster that stays healthy. No check of `drift` disappears, those
 # that depend on it are unknown, and no advice touches a member.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 start_lab 3

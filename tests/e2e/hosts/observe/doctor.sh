@@ -1,12 +1,9 @@
 #!/usr/bin/env bash
 # On booted hosts, `status` names a broken link and the member that causes elections, and `doctor` names a slow disk, a
 # delayed link and a busy key.
-# suite: sampled
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
-command -v strace >/dev/null || skip_for_now "needs strace to slow down a disk"
-[[ -c /dev/net/tun ]] || skip "needs /dev/net/tun to delay a link"
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 3
 # On a tmpfs, only the disk that the test slows down is slow.

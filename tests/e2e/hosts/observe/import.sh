@@ -2,7 +2,7 @@
 # Imports clusters that quorate did not install, on lab hosts. The generated spec must plan no changes, whether it is
 # imported from one host or all, with a shared or per-host unit name, with or without TLS, and as root or through sudo.
 # Nothing on the hosts changes.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 # imported NAME VERSION [IMPORT OPTION...] -- [OPTION...]: the OPTIONs go to install-etcd.

@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # A healthy cluster with TLS and passwords has no drift behind a round trip of 300 ms, or if the controller is starved.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers
 
-runs=3
-[[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || runs=30
+runs=30
 
 start_lab 3 --tls
 lab_etcd 3.5.37 --tls

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `status` names the cause of a crash while systemd is already restarting the unit, and has forgotten its exit status.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers
 
@@ -27,7 +27,7 @@ assert_cause() {
 }
 
 db=$DATA/member/snap/db
-for host in $(sample h1 h2); do
+for host in h1 h2; do
   on_host "$host" "systemctl stop etcd && cp $db /root/db && truncate -s 9000 $db"
   start_once "$host"
   assert_cause "$host" database-damaged

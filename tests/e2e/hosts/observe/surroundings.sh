@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # What a restart would inherit from systemd is found before the first stop, and a failing unit below a member is named.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers
 
@@ -35,8 +36,6 @@ run_expect 0 quorate apply -auto-approve
 run_expect 0 quorate apply -refresh-only -auto-approve
 run_expect 0 quorate plan -detailed-exitcode
 lab_etcdctl endpoint health
-
-rest_only_in_full_suite
 
 log "a list with spaces or on several lines is not taken for a change"
 on_host h3 "cat >/etc/systemd/system/$UNIT.d/proxy.conf" <<'UNIT'

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Imports over SSH what quorate cannot control: an etcd inside another program, with the files and ports of k3s, and one that a
 # supervisor starts. Then reaches the first through a port forward.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers rebuild
 

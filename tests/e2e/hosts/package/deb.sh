@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
-# The release artifacts match their checksums, and the .deb installs on a clean host. In the full suite, it upgrades a cluster
-# from there, and its units run. It packages the debug build, or with --exhaustive the static release build.
-# runs: first
+# The release artifacts match their checksums, and the .deb installs on a clean host. It upgrades a cluster from there, and its
+# units run. The argument names the build that is packaged.
+# suite: nightly debug
+# suite: nightly static
 . "$(dirname "$0")/../../../prelude.sh"
 use_support package
 
 dist=$WORK/dist home=/var/lib/quorate
 build=(--binary "$QUORATE")
-[[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || build=()
+[[ $1 != static ]] || build=()
 run_expect 0 "$REPO/.ci/package" --out "$dist" "${build[@]}" tarball deb
-[[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || assert_contains "$OUT" "The binary is static."
+[[ $1 != static ]] || assert_contains "$OUT" "The binary is static."
 assert_eq "$(cd "$dist" && sha256sum -c SHA256SUMS | grep -c ': OK$')" 2 "verified artifacts"
 mkdir "$WORK/prefix"
 tar -C "$WORK/prefix" --strip-components=1 -xzf "$dist"/*.tar.gz
@@ -23,8 +24,6 @@ on_host h4 'cat >/root/quorate.deb && dpkg -i /root/quorate.deb' <"$(echo "$dist
 on_host h4 'cd /usr/share && ls man/man1/quorate-plan.1.gz zsh/vendor-completions/_quorate fish/vendor_completions.d/quorate.fish'
 assert_contains "$(on_host h4 "bash -c '. /usr/share/bash-completion/completions/quorate && complete -p quorate'")" quorate
 assert_eq "$(on_host h4 quorate -version)" "$("$QUORATE" -version)" "the installed version"
-
-rest_only_in_full_suite
 
 log "upgrade from h4"
 lab_etcd 3.1.20 --hosts "h1 h2 h3"

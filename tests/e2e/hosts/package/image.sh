@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Docker and podman load the image, and each upgrades a cluster with the install page's alias: under a user ID that the
 # image does not know, and with a key that only the SSH agent has. The image's SBOM lists the packages that syft finds.
-# runs: first
-# suite: full
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support package
 

@@ -2,7 +2,8 @@
 # Follows docs/how-to/production.md with the .deb, an S3 store and Prometheus: h1 to h3 are the members, h4 is the controller, and h5
 # the spare host. It then stops the backups, loses a member and upgrades, and checks which alerts fire. For that, it shortens the
 # schedules, and the rules that wait for minutes: each becomes half a second.
-# runs: first
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support s3
 
@@ -48,7 +49,7 @@ is_quiet() { sleep 1 && query 'quorate_drift_up == 1 unless on (cluster) quorate
 
 start_prometheus() {
   local tools dir=$WORK/prometheus
-  tools=$("$TESTS/fixtures/prometheus-tools") || skip_for_now "Prometheus cannot be installed"
+  tools=$("$TESTS/fixtures/prometheus-tools")
   mkdir "$dir"
   on_host h4 cat "$(page_text "$page" | grep -o '/usr/share/doc/[^`]*yaml')" |
     awk '$1 == "for:" && $2 ~ /m$/ { sub(/for: .*/, "for: " int($2 / 2) "s") } 1' >"$dir/alerts.yaml"

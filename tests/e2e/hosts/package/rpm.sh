@@ -1,17 +1,9 @@
 #!/usr/bin/env bash
 # rpm installs the RPM, which then upgrades a cluster. An upgrade of the package keeps its timer, and removal stops the
 # timer and keeps the state. The host is Debian, so a stand-in package tells rpm what dpkg has installed.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support package
-
-install_rpmbuild() (
-  # The labs of other scripts take this lock to install their tools.
-  exec 9>/run/lock/quorate-lab-packages
-  flock -w 300 9
-  apt-get -qq update
-  DEBIAN_FRONTEND=noninteractive apt-get -qq -o DPkg::Lock::Timeout=300 install -y --no-install-recommends rpm >/dev/null
-)
 
 # Provides the documented requirements and the debug build's libraries, so any other requirement fails the test.
 build_stand_in() {
@@ -34,8 +26,6 @@ timer=quorate-drift@prod.timer
 timer_link=/etc/systemd/system/timers.target.wants/$timer
 install=$(install_command "rpm -U")
 
-need_root
-command -v rpmbuild >/dev/null || install_rpmbuild
 run_expect 0 "$REPO/.ci/package" --out "$WORK/dist" --binary "$QUORATE" rpm
 build_stand_in
 LAB_PACKAGES=rpm start_lab 4

@@ -2,8 +2,8 @@
 # Upgrades a three-host kubeadm cluster from 3.5 to 3.6 under a real kube-apiserver, which uses only its own host's
 # member, as kubeadm sets it up. A client creates ConfigMaps and watches them throughout. No acknowledged write is lost,
 # and the watch delivers every stored one exactly once, in order.
-# suite: sampled
-# runs: first
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers
 accept undone-by-kubeadm

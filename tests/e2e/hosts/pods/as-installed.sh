@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Upgrades and restores a kubeadm node whose ctr and crictl are in /usr/local/bin, through a sudo whose path omits that directory. crictl
 # pulls the new image, which has no etcdutl.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pods
 

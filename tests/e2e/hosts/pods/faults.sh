@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Upgrades three static pods from a registry, through unusable images, an image that does not start, a killed run and a rollback.
-# suite: sampled
-# runs: first
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pods
 

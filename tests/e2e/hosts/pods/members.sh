@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Adds, replaces and removes static pods, and recovers them from a lost quorum.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pods
 

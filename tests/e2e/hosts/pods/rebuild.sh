@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Follows docs/how-to/rebuild.md after the loss of a kubeadm host with encryption at rest, and reads a Secret with the old kubeconfig.
-# suite: sampled
-# runs: first
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers rebuild pages
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
-# Imports and upgrades the static pod that kubeadm wrote on a single node, with preloaded images and no registry. The full suite also
+# Imports and upgrades the static pod that kubeadm wrote on a single node, with preloaded images and no registry. Then
 # runs the other commands on it.
-# runs: first
+# suite: full
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pods pages
 
@@ -30,16 +31,6 @@ assert_pod h1 3.6.18
 assert_eq "$(on_host h1 "diff /root/before.yaml $MANIFEST | grep '^[<>]'" | xargs)" \
   "< image: $IMAGE:3.5.37-0 > image: $IMAGE:3.6.18-0" "changed lines"
 assert_contains "$(pod_etcdctl h1 get before)" upgrade
-
-# The kubelet acts on the copy at once, so this comes last.
-stray_copy_is_refused() {
-  on_host h1 cp /root/before.yaml "$MANIFEST.bak"
-  run_expect 1 quorate plan
-  assert_contains "$OUT$ERR" "$MANIFEST.bak defines the same pod"
-}
-[[ -n ${QUORATE_TEST_FULL:-} ]] || stray_copy_is_refused
-
-rest_only_in_full_suite
 
 log "the flags that 3.7 drops are rewritten"
 "$TESTS/lab/load-image" h1 containerd 3.7.5
@@ -76,4 +67,7 @@ run_expect 2 quorate drift
 assert_contains "$OUT" manifest-unchanged
 assert_contains "$OUT" kubeadm-config
 
-stray_copy_is_refused
+log "a stray copy of the manifest"
+on_host h1 cp /root/before.yaml "$MANIFEST.bak"
+run_expect 1 quorate plan
+assert_contains "$OUT$ERR" "$MANIFEST.bak defines the same pod"

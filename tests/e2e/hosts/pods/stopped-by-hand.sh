@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Restores a static pod whose manifest was moved away by hand, and whose first start fails.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pods
 

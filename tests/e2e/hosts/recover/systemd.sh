@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Recovers systemd members: a created cluster whose controller is killed, and an adopted one with TLS whose hosts are gone.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37

@@ -2,8 +2,7 @@
 # Restores systemd members on lab hosts: an adopted 3.1 cluster with v2 and v3 keys, using sudo, TLS, a dedicated
 # account and a custom data directory; an adopted 2.2 cluster; and a created 3.5 cluster with one replaced host. Units,
 # binaries and owners must not change.
-# suite: sampled
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 accept revisions-go-back
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Loses the hosts and the state of an imported cluster with TLS and a WAL inside its data directory, and restores it at new addresses.
-# runs: first
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers rebuild
 accept backup-unproved old-members-stopped
@@ -59,7 +59,6 @@ assert_no_match "a run has recorded a secret" -rE 'hunter2|PRIVATE KEY' "$SPEC/.
 assert_eq "$(on_host h3 stat -c %a /etc/kms)" 700 "the mode of a private directory"
 on_host h4 systemctl is-active events
 
-rest_only_in_full_suite
 log "one WAL is on a disk of its own, and one behind a link"
 each() { for host in h3 h4; do on_host "$host" "$1"; done; }
 each 'systemctl stop etcd && mv /var/lib/etcd/wal /mnt/wal'

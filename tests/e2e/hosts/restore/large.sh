@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A large snapshot is test-restored while the host receives it, and is compressed on a slow link.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers
 accept data-of-another-cluster
@@ -34,7 +35,7 @@ assert_contains "$OUT$ERR" "reading the backup: 1.0 MB of"
 assert_eq "$(on_host h1 pgrep -x etcd)" "$pid" "the member's process"
 
 log "a slow link, and a file that is removed once the host has it"
-"${IN_NET[@]}" tc qdisc add dev br0 root tbf rate 80mbit burst 64k latency 50ms || skip "the kernel cannot limit a link"
+"${IN_NET[@]}" tc qdisc add dev br0 root tbf rate 80mbit burst 64k latency 50ms
 in_background restore -auto-approve "$WORK/large.db"
 journal_reaches "$RUN" 1 "$(entry_of intent stop-all)"
 rm "$WORK/large.db"

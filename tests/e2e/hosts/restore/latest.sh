@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # Destroys all three members of a cluster with TLS under the writing client, and restores all that the change log has.
 # Only the writes of the last two seconds may be missing. Then follows and restores keys with authentication.
-# suite: sampled
-# runs: alone
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support follow
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Removes a part of one member or of all, and follows `status` until the cluster is whole. The full suite has each part in both forms,
-# spread over created and adopted clusters, as root and under an account. The exhaustive suite has every combination.
-# runs: first
+# Removes a part of one member or of all, and follows `status` until the cluster is whole: each part, in created and adopted
+# clusters, as root and under an account.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support lab-members containers certificates rebuild
 
@@ -102,7 +102,6 @@ set_up adopted-etcd
 lose adopted-etcd parent h1 h2 h3
 lose adopted-etcd options h1 h2 h3
 
-rest_only_in_full_suite
 log "a restore stops no member while another could not start on its data"
 on_host h1 'systemctl stop etcd; chmod 700 /srv; stat -c %i /srv/etcd/data' >"$WORK/inode"
 process=$(on_host h2 pidof etcd)
@@ -125,15 +124,11 @@ on_host h2 systemctl restart etcd
 on_host h3 'test -f /etc/systemd/system/etcd.service && systemctl is-enabled etcd'
 wait_for 30 "all members serve" lab_etcdctl endpoint health
 
-for index in "${!layouts[@]}"; do
-  layout=${layouts[index]}
+for layout in "${layouts[@]}"; do
   set_up "$layout"
-  for number in "${!parts[@]}"; do
-    part=${parts[number]} turn=$((number + ${QUORATE_TEST_SEED:-0})) layout_count=4
-    # The first two layouts have an account.
-    if [[ $part == account ]]; then layout_count=2; fi
-    [[ $index -lt $layout_count ]] || continue
-    if [[ -n ${QUORATE_TEST_EXHAUSTIVE:-} ]] || ((turn % layout_count == index)); then lose "$layout" "$part" h1; fi
-    if [[ -n ${QUORATE_TEST_EXHAUSTIVE:-} ]] || (((turn + 1) % layout_count == index)); then lose "$layout" "$part" h1 h2 h3; fi
+  for part in "${parts[@]}"; do
+    [[ $part != account || $layout == *-etcd ]] || continue
+    lose "$layout" "$part" h1
+    lose "$layout" "$part" h1 h2 h3
   done
 done

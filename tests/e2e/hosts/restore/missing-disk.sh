@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A rollback and a restore are interrupted, and the hosts boot without their data disks, so the members form an empty
 # cluster in the mount points. Neither operation may finish in that state, and both finish once the disks are back.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 accept revisions-go-back
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Ways back after an upgrade and a later change, on an adopted cluster. The planner's tests have every such pair.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers moves maintenance certificates
 accept revisions-go-back ca-new-to-clients ca-withdrawn

@@ -2,7 +2,7 @@
 # Rolls all members back to their rollback points over SSH, in an adopted cluster (systemd, a sudo user, TLS, and a
 # space in the data directory's name). Quorate is killed once the first member has its old data again, and that host is
 # power-cycled, so that systemd starts the member. The rollback must then finish from the marker files alone.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 accept revisions-go-back
 

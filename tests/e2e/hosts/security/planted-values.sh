@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A unique value is planted in every place where a host can have one. No command prints or stores any of them, and the runs that
 # edit those files keep them.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers
 
@@ -62,7 +63,6 @@ ask 0 apply "$SPEC/change.plan"
 assert_output 'Environment=ETCD_SNAPSHOT_COUNT=5000 "MONITOR=two planted-words" ETCD_ADMIN=planted-for-etcd' "the edited line" \
   on_host h1 grep SNAPSHOT /etc/systemd/system/etcd.service.d/site.conf
 ask 0 drift
-rest_only_in_full_suite
 
 log "the other commands"
 ask 0 prepare-stop h1

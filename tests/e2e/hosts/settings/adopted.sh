@@ -73,8 +73,6 @@ run_expect 0 quorate drift
 run_expect 0 quorate plan -detailed-exitcode "${rewriting[@]}"
 assert_no_match "the secret is stored" -rl hunter2 "$SPEC/.quorate/as-left-adopted.json" "$SPEC/.quorate/runs"
 
-rest_only_in_full_suite
-
 log "deleting an entry removes only what quorate has set, and an empty value removes any option"
 run_expect 0 quorate apply -auto-approve "${rewriting[@]}" -var 'settings={"snapshot-count":"5000"}'
 assert_contains "$(variables h3)" SNAPSHOT_COUNT=5000

@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # Five options that 3.7 lacks, in a unit, an environment file and a config file. The plan shows one edit for each member. Made by hand,
 # with patch, it gives files that both versions start with, and the options stay on.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
-command -v patch >/dev/null || skip_for_now "needs patch"
 
 unit=/etc/systemd/system/etcd.service
 environment=/etc/default/etcd

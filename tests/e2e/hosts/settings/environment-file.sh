@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A value in a unit's environment file that 3.2 ignores but 3.3 exits on must be detected before any member is stopped.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32 3.3.27

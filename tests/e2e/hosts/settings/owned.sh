@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # With no option in its spec, a cluster that quorate has created compacts its history, and returns to the spec after manual changes.
+# suite: nightly
 # shellcheck disable=SC2016 # the hosts expand the variables
 . "$(dirname "$0")/../../../prelude.sh"
 
@@ -76,8 +77,6 @@ sed -i '/snapshot-count/d' "$SPEC/cluster.hcl"
 rm -r "$SPEC/.quorate"
 converges
 for host in h1 h2 h3; do assert_not_contains "$(started_with "$host")" snapshot-count; done
-
-rest_only_in_full_suite
 
 log "doctor finds nothing in how the members are set up"
 quorate doctor -json >"$WORK/doctor" || (($? == 2))

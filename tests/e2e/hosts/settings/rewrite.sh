@@ -3,7 +3,7 @@
 # packaged unit, and in etcd's config file. They are refused, rewritten in place or by a drop-in, and restored by a
 # rollback, with no other change to the files. Options that the spec declares are set in the same places, and the
 # members restart with them.
-# runs: first
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 
 drop_in=/etc/systemd/system/etcd.service.d/zz-quorate.conf
@@ -58,13 +58,11 @@ for word in "--debug is set as an argument" "--log-output is set as an argument"
   assert_contains "$OUT$ERR" "$word"
 done
 
-if [[ -n ${QUORATE_TEST_FULL:-} ]]; then
-  log "rewritten, then rolled back"
-  run_expect 0 quorate apply -auto-approve -var release=3.5.37 -var settings_policy=rewrite -var hold_before=no-return
-  assert_contains "$OUT" "the spec sets hold_before"
-  run_expect 0 quorate rollback -auto-approve -var release=3.5.37 -var settings_policy=rewrite
-  assert_eq "$(files)" "$before" "the files after the rollback"
-fi
+log "rewritten, then rolled back"
+run_expect 0 quorate apply -auto-approve -var release=3.5.37 -var settings_policy=rewrite -var hold_before=no-return
+assert_contains "$OUT" "the spec sets hold_before"
+run_expect 0 quorate rollback -auto-approve -var release=3.5.37 -var settings_policy=rewrite
+assert_eq "$(files)" "$before" "the files after the rollback"
 
 log "rewritten"
 apply 3.5.37 -var settings_policy=rewrite

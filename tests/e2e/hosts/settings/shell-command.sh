@@ -3,7 +3,7 @@
 # etcd exits if an option is set both ways. The upgrade is refused with a suggested change. With settings = "rewrite",
 # the arguments are removed and the option that keeps serving v2 keys is added to the environment file. systemctl and
 # journalctl behave like systemd 219.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 drop_in=/etc/systemd/system/etcd.service.d/zz-quorate.conf

@@ -2,8 +2,7 @@
 # Host locks over a real sshd, from two state directories. A second apply is refused and names the holder, and works
 # immediately once the first is killed. A suspended controller loses its locks after about a minute, and notices that
 # before it changes anything else, also if a colleague has started the cluster that it was restoring. Tested through sudo and as root.
-# suite: sampled
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support faults
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Imports a StatefulSet with TLS and a password, reads it and upgrades it, with only the Roles of the manual. Also moves a
 # chart's one member off Bitnami's image.
-# runs: first
+# suite: full
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers follow statefulset charts
 
@@ -44,7 +45,6 @@ assert_settled 3 3.6.18
 run_expect 0 quorate drift
 kubectl delete rolebinding quorate-changes
 assert_no_match "a secret is stored" -rlE 'hush|PRIVATE KEY' "$SPEC" --exclude-dir=cache
-rest_only_in_full_suite
 
 log "a backup, and a restore of keys"
 run_expect 0 quorate backup

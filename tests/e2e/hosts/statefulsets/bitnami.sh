@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Repairs and upgrades a Helm release with the traits of Bitnami's charts, and then moves it to an image without a shell.
 # tests/charts/run does that with the real charts.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers statefulset charts
 

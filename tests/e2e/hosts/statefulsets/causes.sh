@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Breaks a pod of a StatefulSet in each way that Kubernetes reports, and removes the member that scaling down leaves.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers follow statefulset
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # A StatefulSet in a company's cluster: Pod Security "restricted", a quota, a policy on images, a full node, a load balancer that
 # closes idle connections, and a root user that has only a certificate.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers statefulset charts
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Grows a StatefulSet of one, and repairs what its old manifest then does to it.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers statefulset
 

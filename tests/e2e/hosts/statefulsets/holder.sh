@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A plan finds out that Kubernetes would not admit the holder pod, and a run notices a pod that is deleted in its turn.
-# suite: full
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers statefulset link
 

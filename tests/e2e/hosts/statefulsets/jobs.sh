@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Follows docs/how-to/kubernetes-jobs.md for a StatefulSet with TLS and a password, and for kubeadm's own etcd: a backup, a
 # defragmentation and a restore of each. The image is a release's, with this build of quorate.
-# suite: full
-# runs: first
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers statefulset s3
 

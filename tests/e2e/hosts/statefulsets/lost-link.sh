@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Upgrades a StatefulSet through a vanished controller and a lost link.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers statefulset link
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Replaces, adds, removes, restores and recovers the members of a StatefulSet with TLS, whose controller creates pods in order.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers statefulset
 

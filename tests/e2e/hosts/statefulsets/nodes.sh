@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # A StatefulSet like that of etcd.io's guide, on three nodes: its URLs come from an annotation, and its data and WAL are at the
 # root of a volume. Its pods are not root, and are evicted in the middle of a run.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers statefulset charts link
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Restarts, reconfigures, upgrades and rolls back a StatefulSet that Helm manages, with kills of the controller. Its pods are not
 # root, and keep their data at the root of their volumes.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers statefulset
 accept revisions-go-back

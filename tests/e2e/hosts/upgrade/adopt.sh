@@ -1,8 +1,15 @@
 #!/usr/bin/env bash
-# Runs the upgrades of both etcd guides on adopted clusters on lab hosts: configured by flags, environment file or
-# config file, with or without TLS, and as root or a sudo user. The writing client loses nothing, the plan is empty
-# afterward, and only the binary changes on each host, keeping its owner and mode.
-# runs: first
+# Upgrades adopted clusters on lab hosts: configured by flags, environment file or config file, with or without TLS, and as root
+# or a sudo user. The writing client loses nothing, the plan is empty afterward, and only the binary changes on each host, keeping
+# its owner and mode. The arguments are the layout and the two versions.
+# suite: default env_tls_sudo 3.5.37 3.6.18
+# suite: nightly env_tls_sudo 3.1.20 3.2.32
+# suite: nightly plain 3.1.20 3.2.32
+# suite: nightly file_tls_root 3.1.20 3.2.32
+# suite: nightly flags_tls_sudo 3.1.20 3.2.32
+# suite: nightly own_disk 3.1.20 3.2.32
+# suite: nightly coreos 2.1.1 2.2.5
+# suite: nightly env_tls_root 2.1.1 2.2.5
 . "$(dirname "$0")/../../../prelude.sh"
 
 # Lists a host's files, except logs, data, quorate's store and systemd's own state: each path with its type, mode and
@@ -44,79 +51,73 @@ no_secret() {
   done
 }
 
-# adopted NAME FROM TO KIND [LINE...] -- OPTION...: the OPTIONs go to install-etcd.
+# adopted KIND [LINE...] -- OPTION...: the OPTIONs go to install-etcd.
 adopted() {
-  local name=$1 from=$2 kind=$4 lines=()
-  TO=$3
-  shift 4
+  local kind=$1 lines=() before
+  shift
   while [[ $1 != -- ]]; do lines+=("$1") && shift; done
   shift
-  log "$name: $from -> $TO, $*"
-  local start_time=$SECONDS
-  lab_etcd "$from" "$@"
-  put_data_v2 "$(lab_endpoint h1)"
-  local before
-  before=$(data_v2 "$(lab_endpoint h2)")
+  lab_etcd "$FROM" "$@"
+  put_data
+  before=$(data)
   each_lab_host odd_owner
   each_lab_host list_host before
-  use_lab_spec "$name" "$kind" "${lines[@]}"
+  use_lab_spec adopted "$kind" "${lines[@]}"
   # shellcheck disable=SC2153 # from etcd.env
-  start_writer "$name" "$ENDPOINTS" "${WRITER_TLS[@]}"
+  start_writer adopted "$ENDPOINTS" "${WRITER_TLS[@]}"
   run_expect 2 quorate plan -detailed-exitcode -var "release=$TO" "-out=$WORK/saved"
   cat "$WORK/OUT" >"$WORK/printed"
   apply "$TO"
   echo "$APPLIED" >>"$WORK/printed"
-  stop_writer "$name"
-  assert_eq "$(data_v2 "$(lab_endpoint h2)")" "$before" "v2 data"
+  stop_writer adopted
+  assert_output "$before" "the data" data
   each_lab_host runs_version
   each_lab_host list_host after
   each_lab_host assert_host_unchanged
   cat "$WORK/saved" >>"$WORK/printed"
   no_secret
-  "$TESTS/lab/remove-etcd"
-  each_lab_host forget "$DATA"
-  echo "note: $name took $((SECONDS - start_time)) s"
 }
+
+put_data() { if [[ $FROM == 3.5.* ]]; then lab_etcdctl put data/key value; else put_data_v2 "$(lab_endpoint h1)"; fi; }
+data() { if [[ $FROM == 3.5.* ]]; then host_etcdctl h2 get --prefix data/; else data_v2 "$(lab_endpoint h2)"; fi; }
+
 # Mounts two file systems: one for the data and one for its parent directory.
 own_disk() {
   on_host "$1" 'mkdir -p /mnt/small && mount -t tmpfs -o size=50m none /mnt/small &&
     mkdir /mnt/small/etcd && mount -t tmpfs -o size=700m none /mnt/small/etcd'
 }
-forget() { on_host "$2" "rm -rf $(printf %q "$1").quorate[-.]* /usr/local/lib/quorate"; }
 
 host_client='client = { ca = "/etc/etcd/pki/ca.crt", cert = "/etc/etcd/pki/client.crt", key = "/etc/etcd/pki/client.key" }'
 deploy='user = "deploy"' sudo='become = "sudo"'
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
+FROM=$2 TO=$3
+"$TESTS/fixtures/release-dir" "$RELEASES" "$FROM" "$TO"
 start_lab 3 --tls
-adopted env_tls_sudo 3.1.20 3.2.32 adopt-all "$deploy" "$sudo" "$host_client" 'unit = "etcd-main"' -- \
-  --config env --tls --user etcd --unit etcd-main.service --binary /opt/etcd/bin/etcd
-rest_only_in_full_suite
-for layout in $(sample v2_flags_sudo file_tls_root flags_tls_sudo v2_env_tls_root plain); do
-  case $layout in
-    plain) adopted "$layout" 3.1.20 3.2.32 adopt -- --config flags ;;
-    file_tls_root)
-      adopted "$layout" 3.1.20 3.2.32 adopt-all "pki = \"$LAB_DIR/pki\"" 'data_dir = "/srv/etcd data"' -- \
-        --config file --tls --user etcd --data "/srv/etcd data"
-      ;;
-    # A binary whose name does not suggest etcd.
-    flags_tls_sudo) adopted "$layout" 3.1.20 3.2.32 adopt-all "$deploy" "$sudo" -- --config flags --tls --binary /opt/kv/kvd ;;
-    # The CoreOS layout.
-    v2_flags_sudo)
-      adopted "$layout" 2.1.1 2.2.5 adopt-all "$deploy" "$sudo" 'unit = "etcd2.service"' -- \
-        --config flags --unit etcd2.service --binary /usr/bin/etcd2 --data /var/lib/etcd2
-      ;;
-    v2_env_tls_root)
-      adopted "$layout" 2.1.1 2.2.5 adopt-all "$host_client" -- --config env --tls --user etcd --data "/srv/etcd data"
-      ;;
-  esac
-done
-
-log "data on a dedicated disk, so copies go to the parent file system"
-each_lab_host own_disk
-lab_etcd 3.1.20 --data /mnt/small/etcd
-use_lab_spec own_disk adopt
-refused 3.2.32 disk-rollback-point "free on the file system of /mnt/small " "a copy of /mnt/small/etcd"
-# Without rollback points, the upgrade needs only the space for the next start.
-sed -i 's/^  rollout {/  rollback_points { enabled = false }\n&/' "$SPEC/cluster.hcl"
-apply 3.2.32
+case $1 in
+  env_tls_sudo)
+    adopted adopt-all "$deploy" "$sudo" "$host_client" 'unit = "etcd-main"' -- \
+      --config env --tls --user etcd --unit etcd-main.service --binary /opt/etcd/bin/etcd
+    ;;
+  plain) adopted adopt -- --config flags ;;
+  file_tls_root)
+    adopted adopt-all "pki = \"$LAB_DIR/pki\"" 'data_dir = "/srv/etcd data"' -- --config file --tls --user etcd --data "/srv/etcd data"
+    ;;
+  # A binary whose name does not suggest etcd.
+  flags_tls_sudo) adopted adopt-all "$deploy" "$sudo" -- --config flags --tls --binary /opt/kv/kvd ;;
+  coreos)
+    adopted adopt-all "$deploy" "$sudo" 'unit = "etcd2.service"' -- \
+      --config flags --unit etcd2.service --binary /usr/bin/etcd2 --data /var/lib/etcd2
+    ;;
+  env_tls_root) adopted adopt-all "$host_client" -- --config env --tls --user etcd --data "/srv/etcd data" ;;
+  # The copies of data on a dedicated disk go to the parent file system.
+  own_disk)
+    each_lab_host own_disk
+    lab_etcd "$FROM" --data /mnt/small/etcd
+    use_lab_spec own_disk adopt
+    refused "$TO" disk-rollback-point "free on the file system of /mnt/small " "a copy of /mnt/small/etcd"
+    # Without rollback points, the upgrade needs only the space for the next start.
+    sed -i 's/^  rollout {/  rollback_points { enabled = false }\n&/' "$SPEC/cluster.hcl"
+    apply "$TO"
+    ;;
+  *) fail "unknown layout $1" ;;
+esac

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Certificates that would stop a member from restarting, and labels that are not the etcd member names, are refused
 # before anything changes, also when applying a saved plan.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 pki=/etc/etcd/pki

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # What else is on the hosts stops a plan until the user decides: an edit that waits for a restart, a disk in memory, another etcd with the
 # same binary, Ansible, and a colleague's run. A patch needs no decision, and a minor version only the line that `import` offers.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers moves
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Members that listen on a host name, which 3.1 allows and 3.2 does not, are refused before anything changes.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 listen_on_name() {

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Members that run well, but that other tools have left unable to come through their next start.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers
 
@@ -45,8 +46,6 @@ run_expect 2 quorate status
 assert_contains "$OUT" "tolerates no further failure"
 restart_as_advised
 lab_etcdctl endpoint health
-
-rest_only_in_full_suite
 
 log "Ansible writes back an option that this version rejects"
 on_host h2 'cd /etc/systemd/system && sed -i -e "1i # Ansible managed" -e "s,^ExecStart=/usr/local/bin/etcd,& --enable-v2=false," etcd.service &&

@@ -2,7 +2,7 @@
 # Healthy members that would not survive a restart, because the config file now names other data or their account has
 # lost access to a file. Both are detected while the members run. Also covers a feature that 3.4 would turn off because
 # the config file does not set it.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 config=/etc/etcd/etcd.yml

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # With tools = "update", etcdctl and etcdutl follow the version through an upgrade and its rollback.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 accept revisions-go-back
 

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # One apply removes a member, moves the others, turns on TLS, changes a setting, upgrades and enables authentication. The old
 # addresses are then removed as the run has printed, except for the last, whose early removal `status` must explain.
-# suite: sampled
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
 accept endpoints-replaced

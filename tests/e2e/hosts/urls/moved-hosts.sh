@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Hosts come back at other addresses: one of three, and then the other two.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
 

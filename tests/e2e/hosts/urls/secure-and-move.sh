@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Takes an adopted cluster from plain HTTP to required TLS with authentication in one apply, and then moves all three addresses. One
 # writer runs throughout.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
 accept endpoints-replaced

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The host of a single member with TLS comes back at another address.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
 accept endpoints-replaced

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # Upgrades an adopted cluster on lab hosts from 2.1.1 to 3.5.37 in one apply over SSH. Clients write v2 keys from the
 # start and v3 keys as soon as 3.0 serves them, and lose nothing.
-# The full suite does this on plain processes.
-# suite: exhaustive
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 serves_v3() { "${IN_NET[@]}" curl -fsS -m 2 "$URL/version" | jq -e '.etcdcluster | startswith("3.")' 2>/dev/null; }

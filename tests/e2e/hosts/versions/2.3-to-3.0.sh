@@ -2,7 +2,7 @@
 # Upgrades an adopted cluster on lab hosts from 2.3 to 3.0 and rolls back (systemd, a sudo user, TLS, a space in the
 # data directory's name, and a wrapper on one host). In the rollback, two members leave and rejoin. Units, owners and
 # modes must not change.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 # shellcheck disable=SC2153 # from etcd.env

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
-# Covers the newest versions on lab hosts over SSH. An adopted 3.4.23 cluster is upgraded to 3.7.5 and downgraded to 3.6.18.
-# That downgrade is cut short by -until. The exhaustive suite goes on to 3.5.37 and upgrades again. Each takes one apply.
-# A client writes throughout and loses nothing.
-# runs: first
+# Covers the newest versions on lab hosts over SSH. An adopted 3.4.23 cluster is upgraded to 3.7.5, and downgraded to 3.5.37: once
+# cut short by -until, and once in one apply. A client writes throughout and loses nothing.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 # reach_version VERSION RUNGS: reaches VERSION in one apply, with one run per rung.
@@ -26,11 +25,9 @@ done
 use_lab_spec rungs adopt 'soak = "0s"' 'verify = "hash"'
 start_writer rungs "$ENDPOINTS" --api v3
 reach_version 3.7.5 3
-if [[ -n ${QUORATE_TEST_EXHAUSTIVE:-} ]]; then
-  reach_version 3.5.37 2
-  reach_version 3.7.5 2
-else
-  run_expect 0 quorate apply -auto-approve -var release=3.5.37 -until=3.6
-  lab_at_version 3.6.18
-fi
+run_expect 0 quorate apply -auto-approve -var release=3.5.37 -until=3.6
+lab_at_version 3.6.18
+reach_version 3.7.5 1
+reach_version 3.5.37 2
+reach_version 3.7.5 2
 stop_writer rungs

@@ -1,10 +1,8 @@
 #!/usr/bin/env bash
-# Takes a random walk of ten steps on adopted systemd members, and one past a link that drops large packets.
-# suite: full
-# runs: first
+# Takes random walks of ten steps on adopted systemd members.
+# suite: nightly 1 10
+# suite: nightly 11 20
 . "$(dirname "$0")/../../../prelude.sh"
 use_support walks
 
-need_root
-walker run --layouts flags,env,file,file-vars,non-root "$(seeds 1 20)"
-walker replay "$TESTS"/tools/walker/routes/env-*.json
+walker run --layouts flags,env,file,file-vars,non-root "$(seeds "$@")"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Logs in to Azurite over HTTPS in each way. The services that issue tokens, and `az`, are stand-ins.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support store
 

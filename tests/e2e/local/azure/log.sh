@@ -1,4 +1,4 @@
 #!/usr/bin/env bash
 # Runs stores/log.sh against Azurite.
-# suite: sampled
+# suite: nightly
 STORE_KIND=azure exec "$(dirname "${BASH_SOURCE[0]}")/../stores/log.sh" "$@"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A downgrade ends with a backup that the older version can restore. Without that one, `drift` asks for a new backup.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Without settings, a backup outlasts a mass deletion and the next days, `latest` names the right one, and `drift` notices
 # when a timer or the service stops taking them.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow s3 maintenance unattended
 

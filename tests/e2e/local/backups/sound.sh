@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `latest` is the newest data that is sound: no damaged or contradicted backup, and the change log if that is further.
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow restore s3
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A backup has the v2 keys of a cluster whose v2 API is off, and a restore brings them back. Without such keys, it is a v3
 # snapshot alone.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover
 
@@ -10,7 +10,7 @@ serve_v2() { run_expect 0 quorate apply -auto-approve -var "settings={ enable-v2
 v2_keys() { data_v2 "$(endpoint "$1")" | jq -c 'del(.. | .createdIndex?, .modifiedIndex?)'; }
 backup_files() { ls "$(quorate backup list -json | jq -r '.backups[-1].dir')"; }
 
-for version in $(sample 3.5.37 3.4.23); do
+for version in 3.5.37 3.4.23; do
   "$TESTS/fixtures/release-dir" "$RELEASES" "$version"
   use_members_spec "v$version" "$version" 'settings = { enable-v2 = "false" }' 'settings_policy = "rewrite"' 'v2_settle = "0s"'
   run_expect 0 quorate apply -auto-approve

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A wrong clock and a damaged file cost no data: revisions order the backups, pruning checks one that stays, a damaged baseline
 # is reported, and a moment of the change log has every earlier write or is refused.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support identity follow s3 maintenance unattended
 
@@ -55,7 +56,6 @@ loses_baseline() {
 }
 loses_baseline 40
 
-rest_only_in_full_suite
 loses_baseline 0
 
 log "what follows a restore is the latest, although its revision is lower and its date earlier"

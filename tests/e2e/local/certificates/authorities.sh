@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Accepts the usual key formats, and refuses a CA that cannot issue certificates.
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
 use_support certificates
 

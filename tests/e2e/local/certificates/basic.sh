@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Creates a cluster with issued certificates, renews them, and rotates the CA through a crash and a pause.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pages maintenance certificates
 
@@ -77,7 +78,6 @@ declare_ca new-ca
 undecided ca-withdrawn quorate apply -auto-approve
 assert_clients app
 
-rest_only_in_full_suite
 log "the last pass, interrupted before its first restart"
 write_as second new-app
 accept ca-new-to-clients ca-withdrawn

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Certificates follow the hosts' clocks, however wrong the controller's is. Those that are not valid yet are no success, and are
 # repaired.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates unattended
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Repairs expired certificates, and an expired CA, after the members have lost contact.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates
 

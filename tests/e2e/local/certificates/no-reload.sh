@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Renews and rotates on an etcd that reads its certificates only at startup, and upgrades after a renewal.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support certificates
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Keeps separate peer and client CAs apart, both intermediates of one root, through creation, renewal, rotation and
 # replacement. Then merges them on purpose.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates
 

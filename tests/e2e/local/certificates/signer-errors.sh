@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The error of a `sign_command` is shown, wherever it prints that and however it exits.
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance
 

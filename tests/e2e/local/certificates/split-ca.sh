@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Gives the peers of a running cluster their own CA, by the steps in the docs.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates
 

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Follows "Use a company CA" in docs/how-to/certificates.md with a Vault server on loopback: issues certificates,
 # renews them, and adds a member.
+# suite: full
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pages certificates maintenance
 
@@ -12,7 +14,6 @@ PATH="$PATH" exec "$TESTS/tools/from-conda" vault "\$@"
 WRAPPER
 chmod +x "$WORK/bin/vault"
 export PATH=$WORK/bin:$PATH
-vault version >/dev/null || skip "needs Vault, or micromamba to install it"
 use_tls_spec vault 3.6.18
 port=$("$TESTS/tools/free-ports" 1)
 export VAULT_ADDR=http://127.0.0.1:$port VAULT_TOKEN=test-token
@@ -55,8 +56,6 @@ role allowed_domains=m1,m2,m3,m4 not_before_duration=1000h max_ttl=3h
 run_expect 0 quorate apply -auto-approve
 assert_served_by ca
 assert_contains "$(served_all -text)" rsaEncryption
-
-rest_only_in_full_suite
 
 log "a renewal keeps the keys, and lasts until the CA ends"
 keys=$(served_all -pubkey) serials=$(served_all -serial)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # No member is serving. A creation that failed on a mistake in the spec resumes once that is fixed, and members on two
 # patch versions are started unchanged. Also, an endpoint with no listener is not confused with another one.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.16 3.5.37

@@ -1,20 +1,21 @@
 #!/usr/bin/env bash
 # A template in the user's modules directory generates a new member's unit, both in the plan and in the saved plan.
 # tests/cli.rs covers user-supplied knowledge.
+# suite: default
+# needs: namespaces
 . "$(dirname "$0")/../../../prelude.sh"
 
 # Creation is refused next to a running etcd, such as one from another test, so hide all other processes.
 ALONE=(unshare -rpf --mount-proc)
-"${ALONE[@]}" true 2>/dev/null || skip "needs private namespaces (unshare -rpf --mount-proc)"
 
-"$TESTS/fixtures/release-dir" "$WORK/releases" 3.2.32
+"$TESTS/fixtures/release-dir" "$WORK/releases" 3.5.37
 mkdir -p "$WORK/spec/own/runtime/systemd"
 cat >"$WORK/spec/main.hcl" <<HCL
 quorate {
   modules = "own"
 }
 cluster "made" {
-  version = "3.2.32"
+  version = "3.5.37"
   connection "local" {}
   runtime "systemd" {
     unit    = "quorate-test-none.service"

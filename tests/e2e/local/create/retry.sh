@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A creation fails on a mistake in the spec. Once that is fixed, the next apply recreates the members and contacts them
 # at their new addresses.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Destroys a cluster of plain processes, restores its final backup, and creates it anew. The full suite adds refusals and
-# crashes.
+# Destroys a cluster of plain processes, restores its final backup, and creates it anew. Then adds refusals and crashes.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance
 
@@ -40,7 +40,6 @@ run_expect 2 quorate plan -detailed-exitcode
 assert_contains "$OUT" "3 members to create"
 run_expect 0 quorate restore -auto-approve "$backup"
 assert_key first
-rest_only_in_full_suite
 
 log "a cluster that only lost its members is not created again, even after a destroy that finds nothing"
 for member in m1 m2 m3; do stop_manually "$member" KILL; done

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A copy runs only the hooks that have `for_copies`, also from a new checkout. Its data is deleted only if nothing was written to it.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support identity
 

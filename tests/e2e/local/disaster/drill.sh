@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A drill from a copy of the spec, with the same name, pin and store, reports its figures and leaves production as it was.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support identity follow pages
 
@@ -48,8 +49,6 @@ run_expect 0 quorate restore -as-copy -auto-approve -json "$backup"
 jq -es 'last.summary.drill | .served_after_ms > 0 and .newest_write_age_ms > 0 and .resumed == false' "$WORK/OUT"
 assert_eq "$(owner)" prod "the data of the second copy"
 assert_eq "$(describe_prod)" "$before" "production and its store"
-
-rest_only_in_full_suite
 
 log "the backups of a copy are not those of its source"
 m1 put owner drill

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The old member returns after a rebuild. Both sides report the fork and keep their own data, until one is accepted.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support identity follow pages
 accept old-members-stopped
@@ -51,8 +52,6 @@ run_expect 0 quorate drift
 at old reports_fork
 assert_contains "$OUT" "given up"
 assert_all_shown how-to/identity#a-fork
-
-rest_only_in_full_suite
 
 log "the choice can be changed"
 at old run_expect 0 quorate state accept "$(at old cluster_id)"

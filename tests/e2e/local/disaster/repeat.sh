@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A rebuild or a drill that is killed at any journal line, or fails, is finished by the same command in a new checkout.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support identity
 accept old-members-stopped
@@ -29,7 +29,7 @@ finishes -as-copy "$backup"
 mapfile -t lines < <(grep -nE '"entry":"(run-started|intent)"' "$(journal)" | cut -d: -f1)
 run_expect 0 quorate destroy -copy -auto-approve
 
-for line in $(sample_every 3 "${lines[@]}"); do
+for line in "${lines[@]}"; do
   log "a drill is killed at line $line, and destroyed or finished"
   kill_at_line "$line" restore -as-copy -auto-approve "$backup"
   run_expect 0 quorate destroy -copy -auto-approve -lock-timeout=30s
@@ -40,7 +40,7 @@ for line in $(sample_every 3 "${lines[@]}"); do
 done
 
 at prod stop_manually m1
-for line in $(sample_every 3 "${lines[@]}"); do
+for line in "${lines[@]}"; do
   log "a rebuild is killed at line $line, and the spec changes"
   declare_cluster "site-$line" prod
   kill_at_line "$line" restore -auto-approve "$backup"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A drill that may only read the bucket, and a fork whose sides share one state in it.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support identity follow s3
 accept old-members-stopped

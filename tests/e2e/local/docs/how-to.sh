@@ -2,7 +2,6 @@
 # Runs the commands in docs/how-to verbatim over the life of one cluster, and checks their output there and in the README.
 # Fails if a page has a command that neither this script nor another runs.
 # suite: full
-# runs: first
 . "$(dirname "$0")/../../../prelude.sh"
 use_support certificates pages
 

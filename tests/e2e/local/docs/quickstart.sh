@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The README's first command works as described, honors --keep, and leaves nothing behind, even when it is interrupted.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 
 export QUORATE_BUILD=$BUILD TMPDIR=$WORK
@@ -23,7 +24,6 @@ sed -n 's/^writer (/&/p' "$WORK/OUT"
 seconds=$(sed -n 's/^== Done in \([0-9]*\) s.*/\1/p' "$WORK/OUT")
 echo "note: quickstart took $seconds s, excluding the build"
 
-rest_only_in_full_suite
 log "interrupted during the upgrade"
 "$quickstart" >"$WORK/stopped" 2>&1 </dev/null &
 pid=$!

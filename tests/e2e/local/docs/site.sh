@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # Builds the manual as .github/workflows/manual.yml does. Checks its links, and those that Quorate prints or has printed.
+# suite: full
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 
 # Binaries and examples up to 0.5.0 name these. Add to the list at each release, and remove nothing.
@@ -8,7 +10,6 @@ released=(docs/reference/spec.md docs/how-to/{rebuild,statefulsets,terraform,dri
 mapfile -t current < <(grep -rhoIE '\bdocs/[a-z0-9/.-]+\.md(#[a-z0-9_-]+)?' "$REPO"/{src,modules,examples} | sort -u)
 assert_contains "${current[*]}" docs/reference/spec.md
 
-command -v micromamba >/dev/null || skip "needs micromamba, to install mdBook from conda-forge"
 bin=$("$TESTS/fixtures/conda" mdbook=0.5.2)
 site=$WORK/site
 export QUORATE_SOURCE_URL=https://github.example/owner/quorate/blob/main MDBOOK_OUTPUT__HTML__SITE_URL=/quorate/

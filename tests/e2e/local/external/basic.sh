@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Imports a TLS cluster by its URL, and uses every command that needs only etcd's API, as docs/how-to/external.md shows. The
 # commands that stop members are refused.
+# suite: default
+# needs: namespaces
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers rebuild follow
 
@@ -75,8 +77,6 @@ include_keys
 run_expect 1 quorate validate
 assert_contains "$ERR" "Add a connection block"
 SPEC=$WORK/api
-
-rest_only_in_full_suite
 
 log "one endpoint"
 sed -i "s|runtime \"external\" {}|runtime \"external\" { endpoint = \"${ENDPOINTS##*,}\" }|" "$SPEC/cluster.hcl"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # k3s keeps its bootstrap data in an external etcd too, encrypted with a token that no member's host has.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37

@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
 # Plain processes over a slow SSH link: a real stall is caught, a suspended controller changes nothing under the member that its host
 # has started meanwhile, and a member that on_failure = "halt" has left stays down.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support link
 
-python3 -c '' 2>/dev/null || skip_for_now "needs python3 for the slow link"
 pids() { for member in m1 m2 m3; do pid_of "$member"; done; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Changes between a plan and its apply, during the approval prompt, and between two runs. Quorate never acts on stale
 # facts.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 # stale TEXT CMD...: checks that CMD is refused with TEXT and that no member is stopped.
@@ -34,15 +34,11 @@ echo ETCD_WAL_DIR=/proc/nope >>"$env"
 refused 3.2.32 data-at-next-start "wal-dir /proc/nope"
 cp "$WORK/env" "$env"
 
-if python3 -c 'import pty' 2>/dev/null; then
-  log "a change during the approval prompt"
-  export ON_ASKED="echo ETCD_SNAPSHOT_COUNT=77 >>'$env'"
-  stale "the approved plan is stale" \
-    "$TESTS/tools/on-a-terminal" $'yes\n' "$QUORATE" "-chdir=$SPEC" apply -var release=3.2.32
-  cp "$WORK/env" "$env"
-else
-  echo "note: python3 with the pty module is missing, so the prompt was not tested"
-fi
+log "a change during the approval prompt"
+export ON_ASKED="echo ETCD_SNAPSHOT_COUNT=77 >>'$env'"
+stale "the approved plan is stale" \
+  "$TESTS/tools/on-a-terminal" $'yes\n' "$QUORATE" "-chdir=$SPEC" apply -var release=3.2.32
+cp "$WORK/env" "$env"
 
 log "a saved binary that was replaced"
 run_expect 0 quorate apply -auto-approve -var release=3.2.32

@@ -3,7 +3,7 @@
 # rollback plan is applied twice; the spec changes and all members go down; a member is renamed before a restore.
 # Nothing is lost without approval, and each case can be recovered. Also checks that rollback points of plain processes
 # include a separate WAL directory.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support interrupted
 accept revisions-go-back

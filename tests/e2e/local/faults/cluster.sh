@@ -3,7 +3,7 @@
 # in its soak, a second member dies while one is down, the saved binary disappears, a binary is replaced externally, or
 # a member is restarted on a later release. Each time the run stops where it should, a later apply finishes, and the
 # writing client loses nothing. A member that hangs briefly is waited for, and the wait is reported immediately.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support faults
 

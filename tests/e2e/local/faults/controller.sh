@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Failures on the controller: the terminal is closed, a second signal arrives, the wall clock jumps, or disks fill up.
 # Also covers a member that is slow to start. No member is left down, and a later apply finishes.
-# suite: sampled
+# suite: nightly
+# needs: root
 . "$(dirname "$0")/../../../prelude.sh"
 use_support faults
 
@@ -130,14 +131,10 @@ apply 3.1.20
 put_data_v3
 head -c 300000 /dev/urandom | base64 -w0 | etcdctl3 put data/random >/dev/null
 start_writer controller "$(endpoints)"
-if [[ $(id -u) == 0 ]]; then
-  log "full disks"
-  full_disks
-else
-  echo "note: not root, so full disks were not tested"
-fi
+log "full disks"
+full_disks
 log "the terminal is closed"
-if python3 -c 'import pty' 2>/dev/null; then the_terminal_closes; else echo "note: python3 is missing, so a closed terminal was not tested"; fi
+the_terminal_closes
 log "a slow start"
 a_long_start
 log "two signals"

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Kills quorate with SIGKILL at random points of an upgrade, and once right after it stops a member. Another apply must
-# finish with nothing lost. Set QUORATE_SEED=N to repeat the same points. Then tests a graceful stop: Ctrl-C while a
+# finish with nothing lost. QUORATE_TEST_SEED chooses the points. Then tests a graceful stop: Ctrl-C while a
 # member is down.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
-RANDOM=${QUORATE_SEED:=$RANDOM}
-echo "note: seed $QUORATE_SEED"
+RANDOM=${QUORATE_TEST_SEED:-1}
 stopped_one=$(entry_of outcome stop)
 
 # killed NUMBER [PATTERN]: sends SIGKILL as soon as NUMBER journal lines match. At a random point, the run may finish
@@ -54,7 +54,6 @@ data_v3 >/dev/null
 assert_no_output "files left in scratch" find "$SPEC/.quorate/scratch" -mindepth 1
 "$TESTS/cluster/stop" "$SPEC"
 
-rest_only_in_full_suite
 log "SIGINT"
 use_process_spec interrupted
 apply 3.1.20

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # The host drops the SSH connections while a bad binary is being rolled back, and right after a stop. Quorate reconnects,
 # takes its lock again and continues. A host that stays unreachable is given up after a timeout.
-# suite: sampled
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 # Kills every sshd session, but not the listener.

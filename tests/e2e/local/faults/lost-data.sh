@@ -2,7 +2,7 @@
 # Data disappears while all members are down, as with unmounted disks. A new, empty cluster never replaces the old one,
 # whichever record shows that it has served. Also, members on two versions that are all down are started, and the output
 # gives the next step.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 members=$WORK/lost/members

@@ -2,11 +2,10 @@
 # Upgrades over SSH on a slow link, with a 100 ms round trip and 20 Mbit/s. The run is slower but succeeds, and a
 # connection that drops during a transfer leaves no partial file. For a slower link, set QUORATE_LATENCY (milliseconds,
 # one way) and QUORATE_LINE (bytes per second; 125000 is 1 Mbit/s).
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support faults
 
-python3 -c '' 2>/dev/null || skip_for_now "needs python3 for the slow link"
 line=${QUORATE_LINE:-2500000}
 milliseconds=${QUORATE_LATENCY:-50}
 

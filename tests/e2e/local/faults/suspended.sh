@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A restore is suspended while it stops the members, and its lock ends. If a colleague has worked on the cluster since, it has no
 # further effect. Otherwise it takes the lock again and finishes. hosts/state/locks.sh waits for the locks to expire by themselves.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
@@ -41,8 +42,6 @@ assert_no_output "markers and replaced data" find "$MEMBERS" -name '*.quorate-re
 assert_not_contains "$(jq -c 'select(.entry == "run-ended") | .ending.todo' "$(journal)")" restore
 run_expect 0 quorate status
 assert_not_contains "$OUT" restore
-
-rest_only_in_full_suite
 
 log "the lock has only expired"
 run_expect 0 quorate backup

@@ -2,7 +2,7 @@
 # A run is interrupted, the members serve anyway, and the user returns later with the command that finishes the run, one
 # that cancels it, or a plan saved earlier. Writes that were acknowledged in the meantime are never discarded without
 # approval, and a new, empty cluster never replaces one that may have served.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support interrupted
 accept revisions-go-back

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Takes three clusters of one spec through the commands of docs/how-to/fleets.md: create, status,
 # backup, drift, shards, and an upgrade in waves.
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pages fleet
 
@@ -13,8 +14,8 @@ documented() {
   run_expect "$1" env "PATH=$BUILD:$PATH" bash -c "cd '$SPEC' && $2 ${*:3}"
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
-use_fleet_spec
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
+use_fleet_spec 3.5.37
 add_cluster eu-1 'labels = { env = "prod" }'
 add_cluster eu-2 'labels = { env = "prod" }'
 add_cluster test 'labels = { env = "test" }' 'wave = 1'
@@ -29,7 +30,7 @@ assert_eq "$(runs_in_order)" "+test -test +eu-1 -eu-1 +eu-2 -eu-2"
 log "selection"
 documented 0 "quorate status -all"
 page_shows how-to/fleets#select-clusters "quorate status -all"
-assert_row eu-2 "3.1.20 +healthy +1 of 1 member up"
+assert_row eu-2 "3.5.37 +healthy +1 of 1 member up"
 assert_contains "$OUT" "3 clusters: 3 healthy."
 assert_contains "$ERR" "healthy (3/3)"
 documented 0 "quorate drift -cluster='eu-*'" -json
@@ -64,7 +65,7 @@ assert_contains "$OUT" "2 of 2 shards reported for sweep nightly-17. 3 clusters:
 
 log "a cluster that cannot be reached hides no other, and blocks later waves"
 add_unreachable_cluster gone 'wave = 1'
-run_expect 1 fleet drift -all -var release=3.2.32 -json -junit="$WORK/all.xml" -prometheus="$WORK/all.prom"
+run_expect 1 fleet drift -all -var release=3.6.18 -json -junit="$WORK/all.xml" -prometheus="$WORK/all.prom"
 assert_eq "$(outcomes)" "eu-1=drifted eu-2=drifted gone=failed test=drifted"
 python3 - "$WORK/all.xml" <<'CHECK' || fail "JUnit: $(head -n 5 "$WORK/all.xml")"
 import sys, xml.etree.ElementTree as tree
@@ -74,16 +75,16 @@ CHECK
 assert_eq "$(grep '^quorate_drift_up' "$WORK/all.prom" | cut -d' ' -f2 | xargs)" "1 1 0 1" "quorate_drift_up"
 scattered=$(grep -v '^#' "$WORK/all.prom" | cut -d'{' -f1 | uniq | sort | uniq -d)
 assert_empty "$scattered" "metrics whose samples are apart"
-run_expect 1 fleet plan -all -var release=3.2.32 -json -out="$WORK/partial.plan"
+run_expect 1 fleet plan -all -var release=3.6.18 -json -out="$WORK/partial.plan"
 assert_eq "$(outcomes)" "gone=refused test=changes eu-1=skipped eu-2=skipped"
 assert_no_file "$WORK/partial.plan"
 rm "$SPEC/gone.hcl"
 
 log "a saved plan: a cluster that changed since is left alone"
-echo 'release = "3.2.32"' >"$SPEC/new.auto.hclvars"
+echo 'release = "3.6.18"' >"$SPEC/new.auto.hclvars"
 documented 2 "quorate plan -all -out=fleet.plan" -detailed-exitcode
 page_shows how-to/fleets#apply-in-waves "quorate plan -all -out=fleet.plan" '/^CLUSTER/,/^3 clusters/!'
-assert_row eu-1 "last +3.1.20 -> 3.2.32 +to change +1 member to upgrade"
+assert_row eu-1 "last +3.5.37 -> 3.6.18 +to change +1 member to upgrade"
 run_expect 0 fleet apply -cluster=eu-2 -auto-approve
 upgraded=$(pid_in eu-2)
 documented 1 "quorate apply fleet.plan"
@@ -91,7 +92,7 @@ assert_row test applied
 assert_row eu-1 applied
 assert_row eu-2 "failed +it changed after the plan was approved"
 assert_contains "$OUT" "quorate apply -all"
-assert_eq "$(version_of test) $(version_of eu-1) $(pid_in eu-2)" "3.2.32 3.2.32 $upgraded"
+assert_eq "$(version_of test) $(version_of eu-1) $(pid_in eu-2)" "3.6.18 3.6.18 $upgraded"
 documented 0 "quorate apply -all" -auto-approve -json
 assert_eq "$(outcomes)" "test=no-changes eu-1=no-changes eu-2=no-changes"
 

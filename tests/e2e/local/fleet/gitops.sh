@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Runs the steps of examples/github-actions/quorate.yml, each in a fresh checkout at a path of its own, with the state in S3. A
 # script stands in for gh.
+# suite: full
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support fleet s3
 

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # `drift -all` finds nothing in 30 healthy clusters that it reaches through one sshd with the default MaxStartups.
-# suite: sampled
-# runs: alone
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support fleet
 

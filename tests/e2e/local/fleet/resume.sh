@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A one-member cluster that is down after an unfinished run is started unchanged, and holds back later waves until its
 # changes are made.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support fleet
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `drift -every` on several clusters: metrics and a page for all, a notification for each, and a spec that changes.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support fleet
 

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # What a team sees of two clusters: a failed rehearsal, a wait for the lock, and a cluster that is renamed, destroyed and
 # removed. Runs the commands for that in docs/how-to/identity.md.
+# suite: full
+# needs: namespaces
 . "$(dirname "$0")/../../../prelude.sh"
 use_support fleet rehearse
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Whatever keeps a wave from finishing keeps later waves from starting: no approval, a failed run, a change after the
 # approval, or a signal.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support fleet
 

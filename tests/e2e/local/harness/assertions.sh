@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Each assertion passes when it should, and fails both when its claim is false and when its probe fails. The lint finds
 # the forms that cannot tell these apart.
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
 
 unreachable() { return 255; }

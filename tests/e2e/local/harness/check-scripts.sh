@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The lint of the scripts for hosts finds each way around the helpers, and an exemption covers no more than it should.
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
 
 lint() { run_expect "$1" "$TESTS/tools/check-scripts" "$WORK/new.sh"; }

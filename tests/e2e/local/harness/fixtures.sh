@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests how the etcd fixtures are fetched: the upstream release is used if it is available and its checksum matches,
 # concurrent fetches do not interfere, and a release directory has upstream's layout.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 
 arch=$([[ $(uname -m) == aarch64 ]] && echo arm64 || echo amd64)

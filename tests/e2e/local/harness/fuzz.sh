@@ -1,12 +1,10 @@
 #!/usr/bin/env bash
 # Fuzzes every parser of external input for a few seconds. The saved corpus also runs as a plain test: `cargo test
 # fuzzing::`.
-# suite: sampled
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 seconds=${QUORATE_FUZZ_SECONDS:-3}
-c++ --version >/dev/null 2>&1 || skip_for_now "needs a C++ compiler to build libFuzzer"
 
 run_expect 0 cargo fmt --check --manifest-path "$TESTS/fuzz/Cargo.toml"
 start_time=$SECONDS

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the hosts that need no root: an sshd run by the user, and clusters of plain processes, also with TLS. Both must
 # stop without leaving anything behind.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 log "sshd on loopback"

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # tools/new-releases lists what a module proxy has beyond the facts. The proxy is a directory.
+# suite: full
+# needs: go
 . "$(dirname "$0")/../../../prelude.sh"
 
-command -v go >/dev/null || skip "needs Go"
 module=$WORK/proxy/go.etcd.io/etcd/server/v3/@v
 export GOPROXY=file://$WORK/proxy GOMODCACHE=$WORK/cache GOSUMDB=off GOFLAGS=-modcacherw
 mkdir -p "$module"

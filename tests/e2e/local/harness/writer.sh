@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the writer, which the other tests rely on. It must report no loss when a member dies, with either API, and must
 # detect a real loss.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 # A member is killed and restarted while the client writes.

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # No command acts on another cluster, lost data is noticed and restored, and no empty cluster replaces one with backups.
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
 use_support identity
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The uses that look like a mix-up and are none: a restore by hand, another name, a seed, and a store for two clusters.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support follow identity
 accept data-of-another-cluster

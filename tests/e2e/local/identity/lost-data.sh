@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A loss that only the change log shows, one that a stopped member can cure, and one without a quorum.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support follow identity
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Records a cluster through a crash, a restart of its members and a second recorder. Then restores deleted keys and the
 # whole cluster, as docs/how-to/backups.md and deleted-keys.md show.
-# runs: first
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow s3
 

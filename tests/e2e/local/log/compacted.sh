@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The log continues after a compaction at exactly its last revision, of which old releases keep only the puts.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow s3
 

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # Damages the store of a change log, with and without a recorder. `backup list`, `drift`, the metrics, `verify` and `restore`
 # must agree on what is left. src/backup/log/tests/damage.rs tries every file.
-# suite: sampled
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow s3
 

@@ -2,10 +2,14 @@
 # Observes and follows a cluster with client certificates that another tool runs. Nothing that Quorate asks may count toward
 # etcd's alert on failed requests, and the leader is never hashed. Then the cluster is lost, and `backup export` gives its
 # last write to `etcdutl snapshot restore`.
+# suite: full 3.6.18
+# suite: nightly 3.7.5
+# suite: nightly 3.5.16
+# suite: nightly 3.5.37
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow s3
 
-mapfile -t versions < <(sample 3.6.18 3.7.5 3.5.16 3.5.37)
+versions=("$@")
 "$TESTS/tools/pki" "$WORK/pki" m:127.0.0.1
 tls=(--cacert "$WORK/pki/ca.crt" --cert "$WORK/pki/client.crt" --key "$WORK/pki/client.key")
 mapfile -t ports < <("$TESTS/tools/free-ports" 6)

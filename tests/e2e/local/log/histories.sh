@@ -1,14 +1,15 @@
 #!/usr/bin/env bash
 # A property test: writes a random history to real etcd under a recorder, restores random revisions of it, and compares
-# their HashKV and leases with those that the source had. QUORATE_TEST_SEED repeats a history.
-# suite: sampled
+# their HashKV and leases with those that the source had. QUORATE_TEST_SEED chooses the history.
+# suite: nightly 3.4.23
+# suite: nightly 3.5.37
+# suite: nightly 3.6.18
+# suite: nightly 3.7.5
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow s3
 
-mapfile -t versions < <(sample 3.4.23 3.5.37 3.6.18 3.7.5)
-steps=160 seed=${QUORATE_TEST_SEED:-$RANDOM}
-echo "note: seed $seed"
-RANDOM=$seed
+versions=("$@") steps=160
+RANDOM=${QUORATE_TEST_SEED:-1}
 
 hash_at() { ctl m1 endpoint hashkv "--rev=$1" -w json | jq -r '.[0].HashKV | "\(.hash) \(.compact_revision)"'; }
 txn() { printf '%s\n' '' "$@" '' '' | ctl m1 txn; }

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Brings back a deleted namespace under a real API server and controller manager, as docs/how-to/deleted-keys.md shows.
 # Then restores the whole cluster under them, which the API server must notice.
-# runs: first
+# suite: full
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow s3
 
-command -v micromamba >/dev/null || skip "needs micromamba, to install Kubernetes from conda-forge"
 SERVER=$("$TESTS/fixtures/conda" kubernetes-server=1.34.3) CLIENT=$("$TESTS/fixtures/conda" kubernetes-client=1.34.3)
 K=$WORK/control-plane
 k() { "$CLIENT/kubectl" "--kubeconfig=$K/config" "--cache-dir=$K/cache" --request-timeout=30s "$@"; }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `backup -every` backs up on its schedule, prunes, serves metrics, and leaves the cluster unlocked in between.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members follow s3
 

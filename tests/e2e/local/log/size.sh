@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # A recorder records one large deletion, and catches up with a long backlog while clients write. The result has the
-# cluster's HashKV. It also meets the limit of one revision. The exhaustive suite uses production sizes on every version.
-# suite: sampled
-# runs: first
+# cluster's HashKV. It also meets the limit of one revision. The sizes are those of production.
+# suite: nightly 3.4.23
+# suite: nightly 3.5.37
+# suite: nightly 3.6.18
+# suite: nightly 3.7.5
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow s3
 
-versions=(3.7.5) deleted=50000 writes=12000
-[[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || versions=(3.4.23 3.5.37 3.6.18 3.7.5) deleted=500000 writes=1000000
+versions=("$@") deleted=500000 writes=1000000
 fill() { "$LOAD" fill "$(endpoint m1)" "$@" >/dev/null; }
 slow_ctl() { ctl m1 --command-timeout=120s "$@"; }
 hash_at() { slow_ctl endpoint hashkv "--rev=$1" -w json | jq '.[0].HashKV.hash'; }

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Restarts a cluster under writing clients, prepares stops, and clears a NOSPACE alarm by compacting and defragmenting.
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance pages
 

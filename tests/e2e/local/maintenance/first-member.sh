@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A restart and an upgrade pause after their first member, and the same command finishes them. One member is restarted alone.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance
 
@@ -45,8 +46,6 @@ assert_eq "$(versions)" "2 3.5.37 1 3.6.18"
 run_expect 0 briefly rollback -auto-approve
 assert_eq "$(versions)" "3 3.5.37"
 assert_eq "$(m1_etcdctl get --print-value-only kept)" value
-
-rest_only_in_full_suite
 
 log "an upgrade pauses for hold_after, and then for hold_before"
 set_variable hold_before '"no-return"'

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Hooks run around each member, and a run stops when one fails, hangs or changes the member.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance pages
 
@@ -48,7 +49,6 @@ assert_contains "$OUT" "no mirror"
 assert_eq "$(members_of stop | wc -w)" 1 "members stopped"
 assert_all_serve
 
-rest_only_in_full_suite
 failing while_stopped 'sleep 600' 'timeout = "2s"'
 run_expect 1 quorate apply -auto-approve -var release=3.6.18
 assert_contains "$OUT" "did not finish within 2"

@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
-# Clears NOSPACE on a sample of the minor versions, by raising the quota and by compacting, with a crash in each run.
-# suite: sampled
+# Clears NOSPACE on each minor version, by raising the quota and by compacting, with a crash in each run.
+# suite: nightly 3.3.27
+# suite: nightly 3.4.23
+# suite: nightly 3.5.37
+# suite: nightly 3.7.5
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance
 
-for release in ${QUORATE_TEST_RELEASES:-$(sample 3.5.37 3.7.5 3.3.27 3.4.23)}; do
+for release in "$@"; do
   log "$release"
   "$TESTS/fixtures/release-dir" "$RELEASES" "$release"
   use_process_spec "v$release" "release = \"$release\"" 'settings_policy = "rewrite"' 'soak = "300ms"'

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `maintain` keeps what a run owes, yields to pauses, vetoes and reservations, and notifies of its jobs.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance unattended pages
 
@@ -70,8 +71,6 @@ run_expect 0 quorate maintain -auto-approve
 assert_contains "$OUT" "has reserved the stop"
 assert_eq "$(large_members)" "$other" "during the reservation"
 run_expect 0 quorate prepare-stop -release "${granted#granted-}"
-
-rest_only_in_full_suite
 
 log "a hook vetoes the job before anything changes"
 controller_hook before_job "echo a deployment is running; exit \$(cat answer)" | declare_policy "-1 hour" "+2 hours"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Upgrades, reconfigures and rolls back clusters of one and two members.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance
 accept revisions-go-back

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `maintain` defragments, renews and repairs what the spec allows, within its window, and applies no other edit.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates pages
 
@@ -64,7 +65,6 @@ run_expect 2 briefly maintain -auto-approve
 page_shows how-to/maintain#replace-a-damaged-member-automatically "quorate maintain -auto-approve"
 assert_eq "$(size_of m2)" 16384
 
-rest_only_in_full_suite
 set_variable release '"3.5.37"'
 run_expect 0 quorate apply -auto-approve -replace=m2
 

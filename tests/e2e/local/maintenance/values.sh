@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Values that do not fit the database or each other are refused. A quota that passes the plan, and then raises NOSPACE, is
 # rolled back and the alarm is disarmed. If the controller is killed first, `status` names a cure that keeps all history.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance
 
@@ -63,8 +64,6 @@ assert_contains "$(cat "$WORK/run")" "the change made $CHANGED raise NOSPACE"
 assert_output "$CHANGED" "the members that were rolled back" members_of put-back
 assert_default_quota
 assert_writable
-
-rest_only_in_full_suite
 
 # status_names WORD...: checks that `status` has these words, and does not ask for a compaction.
 status_names() {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Waiting for a window or for an earlier wave does no harm, and a majority of copies replaces no member.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance unattended certificates fleet
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Takes plain processes from 3 to 5 to 3 members and replaces one that lost its data, under a writing client.
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members
 

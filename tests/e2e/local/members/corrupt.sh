@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Replacing a member clears its CORRUPT alarm, and a member that loses its data after the cluster has grown starts no
 # cluster of its own.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover
 

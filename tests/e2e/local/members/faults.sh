@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A new member that cannot start is removed again, and a replacement finishes wherever its controller is killed.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members
 
@@ -18,7 +18,7 @@ has_voters m1 m2 m3
 
 # The first rerun repeats -replace, and the others show that a plain apply finishes too.
 again=(-replace=m2)
-for operation in $(sample_every 2 retire add start promote); do
+for operation in retire add start promote; do
   log "killed at $operation"
   in_background apply -auto-approve -replace=m2
   journal_reaches "$RUN" 1 "\"entry\":\"intent\".*\"type\":\"$operation\""

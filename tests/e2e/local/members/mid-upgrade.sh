@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Replacing the last member on the old minor version completes the upgrade, and the plan says so beforehand.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance
 

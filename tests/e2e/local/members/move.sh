@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Swaps a member for a new one, with a pause in which clients can get the new endpoints.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members
 

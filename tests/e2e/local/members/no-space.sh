@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A full cluster can replace members and recover, because making room needs all of them.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover maintenance
 

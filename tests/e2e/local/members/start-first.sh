@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A stopped member is started although a voter that never started keeps everything else from being planned.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
 

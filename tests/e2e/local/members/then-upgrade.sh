@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # After a replacement and an upgrade to 3.6, raft still has the listed voters at every later start.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance
 

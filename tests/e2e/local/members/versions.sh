@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Changes members on other versions, together with an upgrade, and with authentication.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members
 

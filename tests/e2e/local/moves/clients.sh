@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # The client_urls hook runs while both the old and the new members serve. If it fails, it is owed and the old member stays.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members
 
@@ -34,7 +35,6 @@ assert_eq "$(<"$SPEC/calls")" "$(urls m1 m2 m3) $(urls m2 m3 m4) up"
 assert_no_output "the process of m1" pid_of m1
 assert_no_changes 3.5.37
 
-rest_only_in_full_suite
 log "after an addition, only the hook is left to do"
 touch "$SPEC/broken"
 declare_members "m2 m3 m4 m5"

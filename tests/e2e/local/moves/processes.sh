@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Moves the data and the WAL of plain processes under a writing client. A run that is killed at any effect is finished or reverted.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members interrupted
 
@@ -42,9 +43,8 @@ assert_open m1 "$home/member/snap/db"
 assert_no_file "$new/member"
 stop_writer moves
 
-rest_only_in_full_suite
 start_writer kills "$(endpoints)"
-for effect in $(sample_every 2 prepare-moves stop copy-data-dir rewrite-settings start); do
+for effect in prepare-moves stop copy-data-dir rewrite-settings start; do
   log "killed at $effect, and then reverted"
   declare_dirs "m1 = \"$new\""
   killed_at "$(entry_of intent "$effect")" 1 apply -auto-approve

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Checks that the example CronJob's command line is valid, and that quorate reads a spec that is mounted as the kubelet
 # mounts a ConfigMap: as symbolic links in a read-only directory.
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
 
 CRONJOB=$REPO/examples/drift/cronjob.yaml

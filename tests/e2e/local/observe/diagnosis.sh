@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Breaks a cluster in the ways of docs/how-to/troubleshoot.md. `status`, `drift`, `import`, a refused plan and a failed
 # run name the same cause, their advice works, and the page shows what they print.
-# runs: first
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover
 

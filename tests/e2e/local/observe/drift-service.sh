@@ -2,6 +2,7 @@
 # Drift as a service: it checks on schedule, serves metrics, health and a page, notifies a webhook and an Alertmanager
 # only of changes, survives a temporarily broken spec, and exits cleanly. prometheus.sh tests it with the real
 # Prometheus tools.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 
 # Records each request as a JSON line with its path and body. Returns 400 for anything that Alertmanager's API would
@@ -129,14 +130,12 @@ examples() {
   for file in "$dir"/*.service "$dir"/*.timer; do
     sed "s|/usr/local/bin/quorate|$QUORATE|" "$file" >"$WORK/units/${file##*/}"
   done
-  if command -v systemd-analyze >/dev/null; then
-    systemd-analyze verify "$WORK"/units/* >"$WORK/verified" 2>&1 || fail "units: $(cat "$WORK/verified")"
-    [[ ! -s $WORK/verified ]] || fail "units: $(cat "$WORK/verified")"
-    # Check that systemd-analyze does detect an error.
-    sed 's/^ExecStart=/ExecStrat=/' "$WORK/units/quorate-watch.service" >"$WORK/quorate-broken.service"
-    systemd-analyze verify "$WORK/quorate-broken.service" >"$WORK/verified" 2>&1 || true
-    assert_contains "$(cat "$WORK/verified")" ExecStrat
-  fi
+  systemd-analyze verify "$WORK"/units/* >"$WORK/verified" 2>&1 || fail "units: $(cat "$WORK/verified")"
+  [[ ! -s $WORK/verified ]] || fail "units: $(cat "$WORK/verified")"
+  # Check that systemd-analyze does detect an error.
+  sed 's/^ExecStart=/ExecStrat=/' "$WORK/units/quorate-watch.service" >"$WORK/quorate-broken.service"
+  systemd-analyze verify "$WORK/quorate-broken.service" >"$WORK/verified" 2>&1 || true
+  assert_contains "$(cat "$WORK/verified")" ExecStrat
   jq -e '.panels | length > 5 and all(.targets | length > 0)' "$dir/dashboard.json" >/dev/null || fail "the dashboard is incomplete"
   local names
   mapfile -t names < <(grep -ohE 'quorate_[a-z_]+' "$dir/alerts.yaml" "$dir/dashboard.json" | sort -u)
@@ -174,7 +173,3 @@ for part in watched serves notifies survives_a_broken_spec examples ends; do
   log "$part"
   "$part"
 done
-command -v systemd-analyze >/dev/null || {
-  why="the units in examples/drift were not checked: systemd-analyze is missing (apt-get install systemd)"
-  if command -v apt-get >/dev/null; then skip_for_now "$why"; else skip "$why"; fi
-}

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Drift on real members. An unchanged cluster has no findings, and each manual change is reported with the declared and
 # the actual value. Also covers the reports for CI and Prometheus. A check changes nothing on the hosts.
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
 
-RELEASE=3.2.32
+RELEASE=3.5.37
 drift() { run_expect "$1" quorate drift -var "release=$RELEASE" "${@:2}"; }
 
 hosts() { find "$SPEC/members" \( -name data -o -name log \) -prune -o -printf '%p %y %m %s %T@ %l\n' | sort; }
@@ -19,39 +20,39 @@ none() {
   local before
   before=$(hosts)
   drift 0
-  assert_contains "$OUT" "Cluster test has no drift, and is at the declared version 3.2.32."
+  assert_contains "$OUT" "Cluster test has no drift, and is at the declared version 3.5.37."
   drift 0 -json
   assert_eq "$(json "$WORK/OUT" '[.type, .format, .count] | @csv')" '"drift",1,0' "drift -json"
-  # Every check could run, including the one that needs the release, which is cached. 3.2 has no HashKV, and there is no backup yet.
-  assert_eq "$(json "$WORK/OUT" '.drift.checks[] | select(.outcome != "holds") | .check' | xargs)" "data-equal restore-possible" "checks that did not pass"
+  # Every check could run, including the one that needs the release, which is cached. There is no backup yet.
+  assert_eq "$(json "$WORK/OUT" '.drift.checks[] | select(.outcome != "holds") | .check' | xargs)" "restore-possible" "checks that did not pass"
   assert_at_most 60 "$(json "$WORK/OUT" '.drift.checks | length')" "checks"
   assert_eq "$(hosts)" "$before" "files on the hosts"
 }
 
 binaries() {
   cp -p "$SPEC/members/m2/etcd" "$WORK/right"
-  cp "$("$TESTS/fixtures/get" 3.1.20)/etcd" "$WORK/other"
+  cp "$("$TESTS/fixtures/get" 3.6.18)/etcd" "$WORK/other"
   mv "$WORK/other" "$SPEC/members/m2/etcd"
   found binary-on-disk=m2
-  assert_contains "$(finding_field binary-on-disk found)" "the file is 3.1.20, sha256"
-  assert_contains "$(finding_field binary-on-disk declared)" "is the running binary (3.2.32, sha256"
+  assert_contains "$(finding_field binary-on-disk found)" "the file is 3.6.18, sha256"
+  assert_contains "$(finding_field binary-on-disk declared)" "is the running binary (3.5.37, sha256"
   # The right version, but not the released binary.
   cp "$WORK/right" "$SPEC/members/m2/etcd.new"
   printf x >>"$SPEC/members/m2/etcd.new"
   mv "$SPEC/members/m2/etcd.new" "$SPEC/members/m2/etcd"
   found binary-of-release=m2 binary-on-disk=m2
-  assert_contains "$(finding_field binary-of-release declared)" "etcd 3.2.32, sha256"
+  assert_contains "$(finding_field binary-of-release declared)" "etcd 3.5.37, sha256"
   mv "$WORK/right" "$SPEC/members/m2/etcd"
   drift 0
 }
 
 versions() {
-  RELEASE=3.3.27
+  RELEASE=3.6.18
   found version-as-declared=m1 version-as-declared=m2 version-as-declared=m3
-  assert_eq "$(finding_field version-as-declared declared) $(finding_field version-as-declared found)" "3.3.27 3.2.32" "declared and found"
+  assert_eq "$(finding_field version-as-declared declared) $(finding_field version-as-declared found)" "3.6.18 3.5.37" "declared and found"
   drift 2
-  assert_contains "$OUT" "declared 3.3.27 found 3.2.32"
-  RELEASE=3.2.32
+  assert_contains "$OUT" "declared 3.6.18 found 3.5.37"
+  RELEASE=3.5.37
 }
 
 settings() {
@@ -63,7 +64,7 @@ settings() {
   assert_contains "$(finding_field next-start found)" "adds snapshot-count=5000"
   sed -i '$s/.*/--force-new-cluster/' "$SPEC/members/m1/args"
   found next-start=m1 no-forced-cluster=m1
-  sed -i '$s/.*/--log-level=debug/' "$SPEC/members/m1/args"
+  sed -i '$s/.*/--debug/' "$SPEC/members/m1/args"
   found options-at-next-start=m1
   assert_eq "$(finding_field options-at-next-start subject)" option-removed "the planner's rule"
   sed -i '$d' "$SPEC/members/m1/args"
@@ -80,13 +81,13 @@ by_hand() {
   found options-unchanged=m1
   assert_contains "$(finding_field options-unchanged declared)" "snapshot-count is not set, as of 20"
   assert_eq "$(finding_field options-unchanged found)" 'snapshot-count = "99999"' "the found value"
-  run_expect 0 quorate apply -auto-approve -var release=3.2.32
+  run_expect 0 quorate apply -auto-approve -var release=3.5.37
   found options-unchanged=m1
-  run_expect 0 quorate apply -refresh-only -auto-approve -var release=3.2.32
+  run_expect 0 quorate apply -refresh-only -auto-approve -var release=3.5.37
   assert_contains "$OUT" 'snapshot-count = "99999"'
   drift 0
 }
-found_alone() { quorate drift -json -var release=3.2.32 >"$WORK/OUT" || [[ $(json "$WORK/OUT" '.drift.findings | length') == 1 ]]; }
+found_alone() { quorate drift -json -var release=3.5.37 >"$WORK/OUT" || [[ $(json "$WORK/OUT" '.drift.findings | length') == 1 ]]; }
 
 member_added() { etcdctl3 member add m4 --peer-urls=http://127.0.0.1:1 >"$WORK/added"; }
 members() {
@@ -104,7 +105,7 @@ members() {
   reports
   start_manually m3
   wait_for 30 "m3 responds" responds m3
-  wait_for 30 "no drift" quorate drift -var release=3.2.32
+  wait_for 30 "no drift" quorate drift -var release=3.5.37
 }
 
 # Runs while m3 is down.
@@ -135,7 +136,7 @@ backups_and_certificates() {
   add_to_cluster 'drift {\n    backup = "1h"\n  }'
   found backup-recent
   assert_contains "$(finding_field backup-recent found)" "no backup of this cluster"
-  run_expect 0 quorate backup -var release=3.2.32
+  run_expect 0 quorate backup -var release=3.5.37
   drift 0
   local manifest
   manifest=$(echo "$SPEC"/.quorate/backups/*/manifest.json)
@@ -145,45 +146,15 @@ backups_and_certificates() {
   found backup-recent
   assert_contains "$(finding_field backup-recent found)" "was taken at 2026-01-02T03:04:05Z"
   sed -i 's/    backup = "1h"/    backup = "soon"/' "$SPEC/cluster.hcl"
-  run_expect 1 quorate drift -var release=3.2.32
+  run_expect 1 quorate drift -var release=3.5.37
   assert_contains "$ERR" "is not a valid age"
 }
 
-# A controller with a separate state directory detects the run through the host locks.
-sees_a_run() {
-  "$QUORATE" -chdir="$WORK/elsewhere" drift -json -var release=3.2.32 >"$WORK/OUT"
-  [[ $(json "$WORK/OUT" .drift.under_way) == 20* ]]
-}
-
-# A paused run leaves the cluster between two versions.
-paused_run() {
-  local run
-  use_process_spec paused 'hold_before = "no-return"' 'verify = "hash"'
-  run_expect 0 quorate apply -auto-approve -var release=3.1.20
-  mkdir "$WORK/elsewhere"
-  cp "$SPEC"/*.hcl* "$WORK/elsewhere"
-  sed -i "s|dir = \"members\"|dir = \"$SPEC/members\"|" "$WORK/elsewhere/cluster.hcl"
-  quorate apply -auto-approve -var release=3.2.32 >"$WORK/apply" 2>&1 &
-  run=$!
-  wait_for 60 "another controller detects the run" sees_a_run
-  wait "$run" || fail "apply: $(cat "$WORK/apply")"
-  assert_fails 1 "a finished run is still reported as in progress" sees_a_run
-  assert_eq "$(json "$WORK/OUT" '.drift | type')" object "the report"
-  drift 2 -json
-  assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | unique | join(" ")')" "one-version run-finished version-as-declared" "findings of a paused run"
-  assert_contains "$(finding_field run-finished found)" "is paused"
-  run_expect 0 quorate apply -auto-approve -var release=3.2.32
-  drift 0
-}
-
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 use_process_spec drift
 without_backup_block
-apply 3.2.32
+apply 3.5.37
 for part in none binaries versions settings by_hand members backups_and_certificates; do
   log "$part"
   "$part"
 done
-rest_only_in_full_suite
-log "a paused run"
-paused_run

@@ -2,7 +2,7 @@
 # `import` writes the first spec of an existing cluster, and that spec plans no changes. This covers plain processes,
 # locally and over SSH, and tests/e2e/hosts/observe/import.sh covers systemd units. Import never overwrites a file, and
 # explains why when it cannot write a spec.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 import() { (cd "$WORK/new" && "$QUORATE" import "$@"); }

@@ -1,15 +1,10 @@
 #!/usr/bin/env bash
 # Tests the Prometheus and Alertmanager integration with the real tools. promtool checks the metrics and the rules in
 # examples/drift, and an Alertmanager receives the alerts of `drift -every`, forwards them and resolves them.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
-TOOLS=$("$TESTS/fixtures/prometheus-tools" 2>"$WORK/why") || {
-  status=$?
-  cat "$WORK/why"
-  why=$(tail -n 1 "$WORK/why")
-  if [[ $status == 77 ]]; then skip "$why"; else skip_for_now "$why"; fi
-}
+TOOLS=$("$TESTS/fixtures/prometheus-tools")
 promtool() { "$TOOLS/promtool" "$@" >"$WORK/promtool" 2>&1; }
 
 # The rule tests pass, and fail for each mutation of a rule.
@@ -229,7 +224,6 @@ use_process_spec prometheus 'verify = "hash"'
 apply 3.2.32
 log metrics
 metrics
-"$TOOLS/alertmanager" --version >"$WORK/why" 2>&1 || skip "the Alertmanager was not checked, because it does not start here: $(tail -n 1 "$WORK/why")"
 for part in watched notifies notifies_again failing_checks ends; do
   log "$part"
   "$part"

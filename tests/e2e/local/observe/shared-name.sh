@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `import` explains two members that have the same name, which no spec can declare.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests completions in real shells on a terminal, including stored run and backup ids, and manual pages with man and
 # mandoc.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 
 PATH=$(dirname "$QUORATE"):$PATH
@@ -79,7 +80,6 @@ in_bash() {
 }
 
 in_zsh() {
-  command -v zsh >/dev/null || { echo "note: zsh is not installed, so its completions were not tested" && return; }
   mkdir "$WORK/zsh/functions"
   quorate completion zsh >"$WORK/zsh/functions/_quorate"
   cat >"$WORK/zsh/.zshrc" <<RC
@@ -95,7 +95,6 @@ RC
 }
 
 in_fish() {
-  command -v fish >/dev/null || { echo "note: fish is not installed, so its completions were not tested" && return; }
   quorate completion fish >"$WORK/quorate.fish"
   local line awaited
   while IFS='|' read -r line awaited; do
@@ -147,16 +146,10 @@ manual_pages() {
   assert_eq "$(quorate man backup list)" "$(cat man/quorate-backup-list.1)" "a single page"
   local page warnings
   for page in man/*.1; do
-    if command -v man >/dev/null; then
-      warnings=$(LC_ALL=C.UTF-8 MANROFFSEQ='' MANWIDTH=80 man --warnings -E UTF-8 -l -Tutf8 -Z "$page" 2>&1 >/dev/null)
-      [[ -z $warnings ]] || fail "$page: $warnings"
-    fi
-    if command -v mandoc >/dev/null; then
-      mandoc -T lint -W error "$page" >"$WORK/lint" || fail "$page: $(cat "$WORK/lint")"
-    fi
+    warnings=$(LC_ALL=C.UTF-8 MANROFFSEQ='' MANWIDTH=80 man --warnings -E UTF-8 -l -Tutf8 -Z "$page" 2>&1 >/dev/null)
+    [[ -z $warnings ]] || fail "$page: $warnings"
+    mandoc -T lint -W error "$page" >"$WORK/lint" || fail "$page: $(cat "$WORK/lint")"
   done
-  command -v man >/dev/null || echo "note: man is not installed, so it did not check the pages"
-  command -v mandoc >/dev/null || echo "note: mandoc is not installed, so it did not check the pages"
 }
 
 in_bash

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests the HTML report of real runs. It is written after an upgrade and after a failed run, as one complete, private
 # file. A browser opens it from disk without errors, and it fits the width of a phone.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 
 newest_run() { find "$SPEC/.quorate/runs" -mindepth 1 -maxdepth 1 -type d -printf '%f\n' | sort | tail -n 1; }
@@ -94,8 +95,5 @@ put_data_v3
 a_failed_run_has_its_report
 an_upgrade_has_its_report
 a_report_replaces_only_a_file
-if ! command -v chromium >/dev/null; then
-  skip "the browser checks were skipped: chromium is not installed (apt-get install chromium)"
-fi
 a_browser_opens "$REPORT"
 a_browser_opens "$FAILED"

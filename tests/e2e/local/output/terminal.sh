@@ -2,9 +2,8 @@
 # Runs apply in a real terminal (tmux). Each member has one live line that is redrawn in place at any window size. The
 # live lines disappear at the end, and every permanent line remains complete and appears once. Key presses leave the
 # terminal intact.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
-
-command -v tmux >/dev/null || skip_for_now "needs tmux"
 
 # The time limit for redrawing after a resize.
 REDRAWN_WITHIN_MS=1000
@@ -274,7 +273,6 @@ use_process_spec upgrade 'verify = "hash"' 'soak = "3s"'
 apply 3.1.20
 log "an upgrade in four window sizes"
 an_upgrade_is_watched
-rest_only_in_full_suite
 use_process_spec keys 'verify = "hash"' 'soak = "2s"'
 apply 3.1.20
 log "Ctrl-C as a key press"

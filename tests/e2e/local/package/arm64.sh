@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # The static build for arm64 creates, backs up and restores a cluster under emulation. Its test restores run an arm64 etcd,
 # and the members are amd64.
-# suite: exhaustive
-# runs: first
+# suite: nightly
+# needs: amd64 namespaces
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
 
@@ -52,9 +52,6 @@ start_emulation() {
   wait_for 10 "arm64 programs start" "${IN_NET[@]}" "$QUORATE" -version
 }
 
-[[ $(uname -m) == x86_64 ]] || skip "emulates arm64 on amd64"
-type rustup aarch64-linux-gnu-gcc qemu-aarch64-static >/dev/null || skip "needs rustup, gcc-aarch64-linux-gnu and qemu-user-static"
-unshare --map-root-user --mount mount -t binfmt_misc none "$WORK" || skip "needs user namespaces, and Linux 6.7 or later"
 build
 "$TESTS/fixtures/release-dir" "$RELEASES" "$version"
 add_arm64_release

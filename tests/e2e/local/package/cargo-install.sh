@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# `cargo install` works from the packaged crate, which leaves out tests/, and with --exhaustive from a git URL.
-# suite: sampled
-# runs: first
+# `cargo install` works from the packaged crate, which leaves out tests/, and from a git URL.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 upgrade() {
@@ -29,5 +28,4 @@ mkdir "$WORK/crate"
 tar -C "$WORK/crate" --strip-components=1 -xzf "$target/package/quorate-$("$QUORATE" -version | cut -d' ' -f2).crate"
 install_and_check --path "$WORK/crate"
 
-rest_only_in_exhaustive_suite
 install_and_check --git "file://$REPO" --rev "$(git rev-parse HEAD)" quorate

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # The quickstart's own build, which has no optional feature, runs the quickstart, and names the feature that a spec needs.
-# suite: full
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 TMPDIR=$WORK run_expect 0 "$REPO/examples/quickstart/run"

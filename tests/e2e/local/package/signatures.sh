@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # A release is signed with a key made as CONTRIBUTING.md describes. The install page's commands accept it, and reject
 # changed files and another key's signature. syft can read the SBOM, which lists only the binary's crates.
-# suite: full
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support package
 

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # The project's GitHub Actions workflows and the example pass actionlint, and pin each action by its commit.
+# suite: default
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 
-command -v micromamba >/dev/null || skip "needs micromamba, to install actionlint from conda-forge"
 bin=$("$TESTS/fixtures/conda" actionlint=1.7.12)
 cd "$REPO"
 echo 'self-hosted-runner: { labels: [quorate-plan, quorate-apply] }' >"$WORK/actionlint.yaml"

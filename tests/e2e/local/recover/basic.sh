@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Recovers plain processes from the stopped member with the newest log, and from an older one that -from names.
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover
 
@@ -39,8 +40,6 @@ is_recovered key new
 assert_file "$(echo "$SPEC"/members/m2/data.quorate-*-v3.5.37)/member/snap/db"
 assert_file "$(echo "$SPEC"/members/m1.quorate-replaced-*)/data/member/snap/db"
 assert_file "$(dirname "$(journal)")/report.html"
-
-rest_only_in_full_suite
 
 log "a running survivor that -from names, although its log is older"
 stop_manually m3

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `recover` and `restore` run while the state's bucket is down, as docs/how-to/shared-state.md describes.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover s3
 

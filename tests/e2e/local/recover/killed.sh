@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A recovery finishes wherever its controller is killed, and keeps what clients wrote in between.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover
 
@@ -8,7 +8,7 @@ use_support members recover
 use_members_spec killed 3.5.37 'verify = "hash"'
 run_expect 0 quorate apply -auto-approve
 
-for operation in ${RECOVER_KILL_AT:-$(sample_every 3 copy-data retire force restart add start promote)}; do
+for operation in copy-data retire force restart add start promote; do
   log "killed at $operation"
   ctl m2 put key "$operation"
   ctl m2 get key

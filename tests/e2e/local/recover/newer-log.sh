@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `recover` gives the survivor the writes and the users that only the store has, and keeps those that only its own log has.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow s3
 
@@ -26,8 +27,6 @@ stop_service
 run_expect 0 quorate recover -auto-approve
 is_recovered key new
 assert_no_output "the users" ctl m3 user list
-
-rest_only_in_full_suite
 
 log "the survivor has crashed. Its database is behind the change log, and its WAL is ahead"
 start_service recorder -follow

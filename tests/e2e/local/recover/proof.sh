@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Recovers plain processes whose newest member is damaged, or cannot bind its port, or whose data was moved aside.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover
 
@@ -48,7 +48,6 @@ run_expect 0 quorate recover -auto-approve -accept=quorum-has-data
 assert_contains "$OUT" "recover from m2"
 is_recovered key first
 assert_no_output "what the trial starts left" find "$SPEC/members" -name '*.quorate-trial-*'
-
 
 log "without a network namespace, the data is checked in place"
 put_everywhere second

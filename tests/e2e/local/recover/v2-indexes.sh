@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # v2 keys keep their indexes in a recovery, although etcd's own keys count in those. Clients use them in conditional requests.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover
 

@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
-# Recovers from a running survivor on a sample of the minor versions, with authentication.
-# suite: sampled
+# Recovers from a running survivor on each minor version, with authentication.
+# suite: nightly 3.4.23
+# suite: nightly 3.5.37
+# suite: nightly 3.6.18
+# suite: nightly 3.7.5
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover
 
-for release in ${RECOVER_RELEASES-$(sample 3.7.5 3.4.23 3.5.37 3.6.18)}; do
+for release in "$@"; do
   log "$release"
   "$TESTS/fixtures/release-dir" "$RELEASES" "$release"
   use_members_spec "v$release" "$release"

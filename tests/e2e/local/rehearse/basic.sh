@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
-# Rehearses 3.1 to 3.2 with a check. The full suite adds the rollback, a stored backup, a kept clone and signals.
+# Rehearses 3.1 to 3.2 with a check, and with a rollback, a stored backup that has v2 keys, a kept clone and signals.
+# suite: full
+# needs: namespaces
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pages rehearse
 
@@ -37,7 +39,6 @@ assert_no_output "the check's keys in the live cluster" etcdctl3 get --prefix wr
 assert_eq "$(journals)" 1 "recorded runs"
 run_expect 0 quorate plan
 assert_contains "$OUT" "Rehearsal of 3.1.20 -> 3.2.32 passed, with a check."
-rest_only_in_full_suite
 
 log "only a plan of the same change mentions it"
 run_expect 0 quorate plan -json

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A rehearsal fails if the check needs the v3alpha gateway, which 3.4 removed, and a later plan reports that.
-# suite: sampled
+# suite: nightly
+# needs: namespaces
 . "$(dirname "$0")/../../../prelude.sh"
 use_support rehearse
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Rehearses 3.4 to 3.6 on a cluster with mutual TLS, authentication, and an option that 3.6 renames.
-# suite: sampled
+# suite: nightly
+# needs: namespaces
 . "$(dirname "$0")/../../../prelude.sh"
 use_support rehearse
 

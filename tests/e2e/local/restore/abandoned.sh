@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A restore that is given up leaves nothing stranded: one whose members do not start is undone, and Ctrl-C ends a transfer.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore maintenance
 
@@ -56,8 +57,6 @@ run=$(basename "$(dirname "$(journal)")")
 mkdir -p "$SPEC/members/m1/data.quorate-in-$run/member"
 run_expect 0 quorate clean -auto-approve
 no_markers
-
-rest_only_in_full_suite
 
 log "a member that serves its own data fails the final comparison"
 kill_at intent compare-restored restore "$BACKUP"

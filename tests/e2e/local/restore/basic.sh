@@ -1,7 +1,13 @@
 #!/usr/bin/env bash
 # Restores a whole cluster from a backup: with v3 keys, v2 keys or both, and to the version from before an upgrade.
-# suite: full
-# runs: first
+# suite: nightly both_of_3_1
+# suite: nightly both_of_3_4
+# suite: nightly v2_of 2.1.1 2.2.5
+# suite: nightly v2_of 2.2.5 2.3.8
+# suite: nightly v3_of 3.2.32
+# suite: nightly v3_of 3.5.37
+# suite: nightly v3_of 3.6.18
+# suite: nightly both_of_3_5
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
 accept locks-go-back revisions-go-back
@@ -115,29 +121,4 @@ v2_of() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 2.3.8 3.1.20 3.2.32 3.4.23 3.5.37 3.6.18
-for case in "${@:-all}"; do
-  case $case in
-    all)
-      log "3.1.20, v2 and v3 keys"
-      both_of_3_1
-      "$TESTS/cluster/stop" "$SPEC"
-      log "3.4.23, v2 and v3 keys"
-      both_of_3_4
-      "$TESTS/cluster/stop" "$SPEC"
-      log "3.5.37, v2 and v3 keys"
-      both_of_3_5
-      "$TESTS/cluster/stop" "$SPEC"
-      for rung in $(sample 2.1.1:2.2.5 2.2.5:2.3.8); do
-        log "${rung%:*}"
-        v2_of "${rung%:*}" "${rung#*:}"
-        "$TESTS/cluster/stop" "$SPEC"
-      done
-      for version in $(sample 3.6.18 3.2.32 3.5.37); do
-        log "$version, while a client writes"
-        v3_of "$version"
-        "$TESTS/cluster/stop" "$SPEC"
-      done
-      ;;
-    *) "$case" ;;
-  esac
-done
+"$@"

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Every way back to older data, and the printed way forward again, while logged-in clients write, lock and change users.
-# suite: full
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore maintenance
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # With no option, a restore takes back the data and nothing that clients hold, and can itself be taken back.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore maintenance
 

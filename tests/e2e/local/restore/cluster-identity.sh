@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A rollback or restore never creates the wrong cluster: an empty one, a single-member one, or one whose members cannot
 # find each other.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support interrupted restore
 accept revisions-go-back

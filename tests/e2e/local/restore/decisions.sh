@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A decision changes nothing until it is accepted by name, and one more command accepts all that a plan has.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
 

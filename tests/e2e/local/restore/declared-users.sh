@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Older data has older users. After a restore and after rollback points, the declared ones must be in force again.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore maintenance
 accept locks-go-back revisions-go-back users-go-back

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Restores when one member or all members are gone, and from a plain snapshot file with a revision bump. Also covers
 # what is refused before anything is stopped.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
 accept locks-go-back revisions-go-back

@@ -1,16 +1,15 @@
 #!/usr/bin/env bash
-# Kills quorate with SIGKILL after every seventh line of a restore's journal, from a random offset (QUORATE_STRIDE=1
-# tries every line), and runs it again. The restore must finish, every member must match the backup, and members with
-# old data must never serve together with restored ones. Other commands are refused in the meantime. A v2 backup is
-# tested at only a few lines (QUORATE_SEED=N).
-# suite: full
-# runs: first
+# Kills quorate with SIGKILL after every line of a restore's journal, and runs it again. The restore must finish, every member must
+# match the backup, and members with old data must never serve together with restored ones. Other commands are refused in the
+# meantime. A v2 backup is tested at a few lines, which QUORATE_TEST_SEED chooses.
+# suite: nightly at_every_line
+# suite: nightly started_by_hand
+# suite: nightly v2_at_some_lines
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
 accept revisions-go-back
 
-RANDOM=${QUORATE_SEED:=$RANDOM}
-echo "note: seed $QUORATE_SEED"
+RANDOM=${QUORATE_TEST_SEED:-1}
 
 # killed_at LINE VERSION [PATTERN]: sends SIGKILL once the journal has LINE such lines. Fails if the run finished first.
 killed_at() {
@@ -57,7 +56,7 @@ why_needed() {
 }
 
 at_every_line() {
-  local line v3 killed=0 stride=${QUORATE_STRIDE:-7}
+  local line v3 killed=0
   refused_while=0
   use_process_spec killed
   apply 3.2.32
@@ -65,7 +64,7 @@ at_every_line() {
   v3=$(own_v3 m1)
   backup_now 3.2.32
   # shellcheck disable=SC2034 # for write_after
-  for ((line = 2 + RANDOM % stride; ; line += stride)); do
+  for ((line = 2; ; line++)); do
     write_after_v3
     killed_at "$line" 3.2.32 || break
     killed=$((killed + 1))
@@ -78,7 +77,7 @@ at_every_line() {
   done
   [[ $killed -ge 4 ]] || fail "killed only $killed times"
   [[ $refused_while -ge 2 ]] || fail "other commands were refused only $refused_while times"
-  echo "note: killed $killed times, every $stride lines"
+  echo "note: killed $killed times"
   assert_matches_backup "$v3" -
   assert_eq "$(why_needed 3.2.32)" null "why the backup is needed after its restore"
 }
@@ -87,7 +86,7 @@ at_every_line() {
 # are a quorum but not all members, they may have accepted writes, which are discarded only on explicit request.
 started_by_hand() {
   local replaced
-  for replaced in $(sample 2 3); do
+  for replaced in 2 3; do
     by_hand_after "$replaced"
     "$TESTS/cluster/stop" "$SPEC"
   done
@@ -144,14 +143,4 @@ v2_at_some_lines() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.2.5 3.1.20 3.2.32
-for case in "${@:-all}"; do
-  if [[ $case == all ]]; then
-    for part in at_every_line started_by_hand v2_at_some_lines; do
-      log "${part//_/ }"
-      "$part"
-      "$TESTS/cluster/stop" "$SPEC"
-    done
-  else
-    "$case"
-  fi
-done
+"$1"

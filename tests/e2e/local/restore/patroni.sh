@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
-# A restore can leave out all leased keys. In the full suite, two nodes of a current Patroni, which log in with etcd's default
-# tokens, keep their primary through every change.
+# A restore can leave out all leased keys. Two nodes of a current Patroni, which log in with etcd's default tokens, keep their
+# primary through every change.
+# suite: nightly
+# needs: root
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore maintenance
 
@@ -22,9 +24,6 @@ for member in m1 m2 m3; do
     etcdctl_at "$(endpoint "$member")" get --prefix --keys-only --consistency=s /service/
 done
 
-rest_only_in_full_suite
-need_root
-command -v pg_ctlcluster >/dev/null || skip "needs Debian's postgresql"
 patroni=$("$TESTS/fixtures/patroni")
 etcdctl3 user add root:secret
 etcdctl3 user grant-role root root

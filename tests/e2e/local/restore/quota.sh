@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Every restore leaves a cluster that accepts writes: a replay of more history than the quota holds, a backup of a full
 # cluster, and keys that fit only after a compaction.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow s3
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A backup that 82c32f8b has compressed, encrypted and signed is verified and restored, and only with its own keys.
+# suite: default
 . "$(dirname "$0")/../../../prelude.sh"
 use_support identity s3
 

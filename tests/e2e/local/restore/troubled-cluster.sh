@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Restores backups of clusters that were in an abnormal state: one that had run out of space, and one in the middle of a
 # downgrade. The restored cluster has left that state.
-# suite: sampled
+# suite: nightly
+# needs: root
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
 
@@ -46,10 +47,6 @@ during_a_downgrade() {
 # A disk fills up after the restored data is staged. No member is left down.
 a_disk_that_fills_up() {
   local keys
-  if [[ $(id -u) != 0 ]]; then
-    echo "note: not root, so a full disk was not tested"
-    return
-  fi
   use_process_spec disk
   apply 3.4.23
   # Members are created only in empty directories, so move m2 to its small disk afterward.
@@ -82,10 +79,6 @@ all_respond() { responds m1 && responds m2 && responds m3; }
 # From a container, the members look stopped.
 another_pid_namespace() {
   local inside=(unshare --pid --fork --mount-proc)
-  if ! "${inside[@]}" true 2>/dev/null; then
-    echo "note: not root, so another PID namespace was not tested"
-    return
-  fi
   use_process_spec hidden
   apply 3.5.37
   backup_now 3.5.37

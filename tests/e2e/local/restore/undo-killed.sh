@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A restore or its undo that is killed and repeated gives clients what an uninterrupted one would.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance members recover
 

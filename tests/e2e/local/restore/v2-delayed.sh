@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Restores v2 data while the temporary members on the controller are delayed in turn, the processors are busy, and the leader
-# changes during the final comparison. The exhaustive suite makes 30 restores of each version.
-# suite: sampled
+# changes during the final comparison. Makes 30 restores of each version.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
 accept revisions-go-back
@@ -38,7 +38,6 @@ depose_leader_during_comparison() {
 }
 
 rounds=${RESTORES:-3}
-[[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || rounds=30
 sha256sum /dev/zero &
 on_exit stop_child $!
 

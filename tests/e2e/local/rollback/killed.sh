@@ -1,14 +1,12 @@
 #!/usr/bin/env bash
 # Kills quorate with SIGKILL at several points of a rollback to rollback points. Whatever state that leaves, only
 # `rollback` may continue, and it finishes without the state directory. All members end up with the same data, never a
-# mix of old and new. Set QUORATE_SEED=N to repeat the same points.
-# suite: sampled
-# runs: first
+# mix of old and new. QUORATE_TEST_SEED chooses the last point.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support rollback
 
-RANDOM=${QUORATE_SEED:=$RANDOM}
-echo "note: seed $QUORATE_SEED"
+RANDOM=${QUORATE_TEST_SEED:-1}
 
 # killed_at NUMBER [ENTRY EFFECT]: starts a rollback to points, and kills it once its journal has NUMBER lines (of
 # EFFECT, if given).
@@ -96,11 +94,10 @@ put_data_v3
 turn none 1 outcome ready-data
 turn none 1 intent carry-over
 # The simulation covers every line.
-case $((RANDOM % 2)) in
-  0) turn markers 1 outcome replace-data ;;
-  1) turn markers 1 outcome start-together ;;
-esac
-turn markers $((RANDOM % 2 + 2)) outcome mark-replacement
+turn markers 1 outcome replace-data
+turn markers 1 outcome start-together
+turn markers 2 outcome mark-replacement
+turn markers 3 outcome mark-replacement
 # By line 28, all hosts have their marker files.
 turn markers $((RANDOM % 15 + 28))
 a_member_came_up_by_itself

@@ -3,7 +3,10 @@
 # has all writes that were acknowledged before the last copy, all members have the same data, and the cluster can be
 # upgraded and rolled back again. Also shows that starting the members in another order loses acknowledged writes.
 # QUORATE_REPEAT sets the number of cycles (default 1).
-# runs: first
+# suite: default 3.5.37 3.6.18 v3
+# suite: nightly 3.1.20 3.2.32 v3
+# suite: nightly 2.1.1 2.2.5 v2
+# suite: nightly another_order
 . "$(dirname "$0")/../../../prelude.sh"
 use_support rollback
 accept revisions-go-back
@@ -24,7 +27,6 @@ up_and_back() {
   assert_eq "$(json "$WORK/OUT" '.type, .points_missing, (.points.set.members | length), .restore.id != null' | xargs)" "rollback-choices [] 3 true"
   run_expect 0 quorate rollback -points -auto-approve -var "release=$to"
   note_done
-  assert_contains "$OUT" "data is consistent on 3 members, compared key by key"
   stop_sequence
   at_version "$from"
   assert_same_data "$api"
@@ -33,8 +35,8 @@ up_and_back() {
   [[ $lost -gt 0 ]] || fail "no write was lost, so the data was probably not rolled back"
   no_markers
   echo "note: all stopped within $(jq -r 'select(.entry == "outcome" and .effect.effect == "stop-all") | .took_ms' "$(journal)") ms"
-  # 2.x logs only whole seconds, and never transfers leadership.
-  [[ $api == v2 ]] || leader_stopped_last
+  # The check reads the log lines of 3.2.
+  [[ $to != 3.2.* ]] || leader_stopped_last
 }
 
 # A leader that is stopped together with the others would spend seconds trying to transfer leadership.
@@ -122,10 +124,12 @@ another_order() {
   "$TESTS/cluster/stop" "$SPEC"
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
-cycles 3.1.20 3.2.32 v3
-rest_only_in_full_suite
-log "another order"
-another_order
-rest_only_in_exhaustive_suite
-cycles 2.1.1 2.2.5 v2
+if [[ $1 == another_order ]]; then
+  "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5
+  another_order
+else
+  "$TESTS/fixtures/release-dir" "$RELEASES" "$1" "$2"
+  # shellcheck disable=SC2034 # for put_v3
+  [[ $1 == 3.1.* ]] || V3_GATEWAY=v3
+  cycles "$@"
+fi

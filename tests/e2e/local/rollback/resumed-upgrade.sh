@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A resumed upgrade takes its backup from a leader that has the new version already. `rollback` then offers the backup of the
 # earlier run, which the old version can restore.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members
 

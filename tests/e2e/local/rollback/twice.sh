@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A way back adapts an option to the older version. Later ways back must not take that edit for one of the upgrade.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Rollback points that cannot form a cluster together are refused before any member is stopped: a point without its WAL,
 # points from before a restore (which created a different cluster), and points that an earlier rollback abandoned.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
 accept locks-go-back revisions-go-back

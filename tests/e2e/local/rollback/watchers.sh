@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Rollback points and a recovery take the revision back. A watcher must then be told to reload, and a lock must stay.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance members recover
 
@@ -64,8 +65,6 @@ lose_data m2 m3
 run_expect 0 quorate recover -auto-approve
 assert_contains "$OUT" "the revision is bumped to"
 must_reload "$seen" "before 25"
-
-rest_only_in_full_suite
 
 log "an interrupted rollback keeps its bump, also from a fresh checkout and for a member that joins later"
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.7.5

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests a store behind HTTPS with several kinds of AWS_CA_BUNDLE, and web identity with a mock of STS.
-# suite: full
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support s3
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Tests backups with a local state: encrypted in a directory, and plain in a bucket. Each has v2 and v3 data, and
 # is restored.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support s3
 accept locks-go-back revisions-go-back

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Tests runs on a store that accepts only unquoted ETags and requires checksums, over connections that break: parts that
 # fail after the time for retries, and renewals of the lock.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support s3
 

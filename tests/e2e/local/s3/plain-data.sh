@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # A bucket gets no plain data unless the spec says so. Ordinary commands are refused. A repair, a restore and the services go on,
 # and keep their data on the controller.
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow s3
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests profiles with the real AWS CLI: keys, credential_process and SSO, with a mock of the SSO portal.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support s3
 
@@ -26,7 +27,7 @@ sso_login() {
 }
 
 start_s3
-cli=$("$TESTS/fixtures/conda" awscli=2.36.47 --with-dependencies) || skip_for_now "the AWS CLI cannot be installed"
+cli=$("$TESTS/fixtures/conda" awscli=2.36.47 --with-dependencies)
 use_process_spec profiles 'release = "3.5.37"'
 s3 open -X PUT
 start_relay

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Tests what needs no cluster: migrating the state that 28efd354 wrote, managing its backups in a bucket, and stores and
 # credentials that are unusable.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support s3
 

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Tests, without a cluster, how stores differ: Object Lock, checksums, ETags and rate limits. Also resets connections
 # while the lock is written. `backup prune` takes, renews and releases the lock.
-# suite: full
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support s3
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Follows the manual to get back the backups and the change log that were hidden or covered in a bucket with Object Lock.
-# suite: full
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow s3
 accept locks-go-back revisions-go-back
@@ -18,7 +19,7 @@ run_rclone_commands() {
 }
 
 start_s3
-rclone_dir=$("$TESTS/fixtures/conda" rclone=1.73.3) || skip_for_now "rclone cannot be installed"
+rclone_dir=$("$TESTS/fixtures/conda" rclone=1.73.3)
 s3 etcd-backups -X PUT -H 'x-amz-bucket-object-lock-enabled: true'
 s3 'etcd-backups?object-lock=' -X PUT --data-binary '<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled>
   <Rule><DefaultRetention><Mode>COMPLIANCE</Mode><Days>1</Days></DefaultRetention></Rule></ObjectLockConfiguration>'

@@ -2,9 +2,8 @@
 # Authentication. A client without access is refused before anything is done, and the error says what is missing. With
 # an authorized user, the cluster is upgraded while a client writes, its backup passes a test restore, and the password
 # appears nowhere.
+# suite: nightly
 # shellcheck disable=SC2016 # backticks in expected messages
-# suite: sampled
-# runs: first
 . "$(dirname "$0")/../../../prelude.sh"
 use_support restore
 accept revisions-go-back clients-locked-out

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # With encrypt_to, no file on the controller has the cluster's data after a command, even one that was killed or refused. A block that
 # another writer of the bucket adds to the change log is noticed.
+# suite: full
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow store
 

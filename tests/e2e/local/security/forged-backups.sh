@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Backups that were replaced in the store or added to it are refused, by the state's record or by their signature, and
 # displace no real one.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support identity s3 follow
 
@@ -75,7 +76,6 @@ says "restore -allow-unsigned"
 has_no_doubts
 assert_eq "$(owner)" prod "the restored data"
 
-rest_only_in_full_suite
 export QUORATE_SIGNING_KEY_FILE=$WORK/key
 rm -r "$STORE/forged"
 

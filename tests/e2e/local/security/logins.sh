@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A cluster behind a jump host, whose account has tcsh as its login shell. Quorate uses the masters that the user has
-# opened, and tells dead hosts from a dead jump host. The full suite also upgrades under nohup.
+# opened, and tells dead hosts from a dead jump host. It also upgrades under nohup.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 CONFIG=$WORK/ssh_config
@@ -46,24 +47,21 @@ ssh -F "$CONFIG" -O check m1 || fail "the user's master has ended"
 end_master m1
 login_shell tcsh
 
-if [[ -n ${QUORATE_TEST_FULL:-} ]]; then
-  log "the terminal closes during an upgrade under nohup"
-  before=$(journals)
-  nohup "$QUORATE" -chdir="$SPEC" apply -auto-approve -var release=3.2.32 >"$WORK/run" 2>&1 </dev/null &
-  RUN=$!
-  on_exit stop_child "$RUN"
-  wait_for 90 "the run's journal" started_or_exited "$before"
-  journal_reaches "$RUN" 1 "$(entry_of intent stop)"
-  kill -HUP "$RUN"
-  run_ended 0
-  at_version 3.2.32
-  echo 'release = "3.2.32"' >"$SPEC/upgraded.auto.hclvars"
-  for shell in fish zsh; do
-    command -v "$shell" >/dev/null || continue
-    login_shell "$shell"
-    assert_no_changes 3.2.32
-  done
-fi
+log "the terminal closes during an upgrade under nohup"
+before=$(journals)
+nohup "$QUORATE" -chdir="$SPEC" apply -auto-approve -var release=3.2.32 >"$WORK/run" 2>&1 </dev/null &
+RUN=$!
+on_exit stop_child "$RUN"
+wait_for 90 "the run's journal" started_or_exited "$before"
+journal_reaches "$RUN" 1 "$(entry_of intent stop)"
+kill -HUP "$RUN"
+run_ended 0
+at_version 3.2.32
+echo 'release = "3.2.32"' >"$SPEC/upgraded.auto.hclvars"
+for shell in fish zsh; do
+  login_shell "$shell"
+  assert_no_changes 3.2.32
+done
 
 log "a dead jump host"
 closed_port=$("$TESTS/tools/free-ports" 1)

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # An edited plan gets nothing past apply -check-spec, and a sensitive value that a child prints is not kept.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance
 
@@ -63,7 +64,6 @@ assert_contains "$(<"$(journal)")" "QUORATE_VAR_token=(hidden)"
 assert_not_contains "$OUT$ERR" "$QUORATE_VAR_token"
 run_expect 1 grep -rlF "$QUORATE_VAR_token" "$SPEC/.quorate"
 
-rest_only_in_full_suite
 log "a replacement and a variable, which the command line repeats"
 run_expect 0 briefly plan -replace=m2 -var soak=1ms -out="$WORK/replace.plan"
 old_id=$(m1_etcdctl member list | grep ', m2,' | cut -d, -f1)

@@ -2,6 +2,7 @@
 # Checks that no secret leaks: a client key that the spec reads from a file, a sensitive variable, or a token in the
 # environment. They must not appear in any plan file, journal, state, backup, log (at trace level), error or process
 # list. Processes that quorate starts do not inherit its environment.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 
 TOKEN=tok-4d9f1c7e2b8a6035
@@ -89,27 +90,25 @@ sed -i "s|pki/client.key|broken.key|" "$SPEC/cluster.hcl"
 record broken_key 1 quorate plan -var release=3.2.32
 first=$SPEC
 
-if [[ -n ${QUORATE_TEST_FULL:-} ]]; then
-  log "a password that is not declared sensitive, and a token in a URL"
-  use_undeclared_secrets
-  record undeclared_create 0 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
-  record undeclared_plan 0 quorate plan "-out=$WORK/output/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
-  record undeclared_json 0 quorate plan -json -var release=3.2.32 -var "pw=$PLAIN"
-  record undeclared_apply 0 quorate apply "$WORK/output/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
-  assert_contains "$(cat "$WORK/output/undeclared_apply")" "-var pw as before"
+log "a password that is not declared sensitive, and a token in a URL"
+use_undeclared_secrets
+record undeclared_create 0 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
+record undeclared_plan 0 quorate plan "-out=$WORK/output/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
+record undeclared_json 0 quorate plan -json -var release=3.2.32 -var "pw=$PLAIN"
+record undeclared_apply 0 quorate apply "$WORK/output/undeclared" -var release=3.2.32 -var "pw=$PLAIN"
+assert_contains "$(cat "$WORK/output/undeclared_apply")" "-var pw as before"
 
-  log "secrets in a member's environment, which etcd logs"
-  run_expect 0 quorate rollback -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
-  stop_manually m1
-  printf '%s\n' "ETCD_ROOT_PASSWORD=$TOKEN" "ETCD_DISCOVERY_PROXY=http://me:$VALUE@proxy" >>"$SPEC/members/m1/env"
-  record with_secrets 0 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
-  grep -qaF -f "$WORK/secrets" "/proc/$(pid_of m1)/environ" || fail "m1 did not get its variables"
-  stop_manually m1
-  echo --listen-peer-urls=http://192.0.2.1:1 >>"$SPEC/members/m1/args"
-  record failed_start 1 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
-  grep -qF 'ETCD_ROOT_PASSWORD=(hidden)' "$(journal)" || fail "the journal does not contain the redacted log line"
-  rm "$SPEC"/members/m1/{env,log}
-fi
+log "secrets in a member's environment, which etcd logs"
+run_expect 0 quorate rollback -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
+stop_manually m1
+printf '%s\n' "ETCD_ROOT_PASSWORD=$TOKEN" "ETCD_DISCOVERY_PROXY=http://me:$VALUE@proxy" >>"$SPEC/members/m1/env"
+record with_secrets 0 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
+grep -qaF -f "$WORK/secrets" "/proc/$(pid_of m1)/environ" || fail "m1 did not get its variables"
+stop_manually m1
+echo --listen-peer-urls=http://192.0.2.1:1 >>"$SPEC/members/m1/args"
+record failed_start 1 quorate apply -auto-approve -var release=3.1.20 -var "pw=$PLAIN"
+grep -qF 'ETCD_ROOT_PASSWORD=(hidden)' "$(journal)" || fail "the journal does not contain the redacted log line"
+rm "$SPEC"/members/m1/{env,log}
 touch "$WORK/enough"
 
 processes_watched "$WORK/output/processes"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The temporary etcds of a v2 backup and its restore open no port that gives a key to a client without a certificate.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 accept revisions-go-back
 

@@ -1,6 +1,10 @@
 #!/usr/bin/env bash
 # Declares users and roles for a new cluster, as docs/how-to/authentication.md shows. Changes them there, and through an imported spec with
 # runtime "external".
+# suite: full 3.5.37
+# suite: nightly 3.4.23
+# suite: nightly 3.6.18
+# suite: nightly 3.7.5
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
 
@@ -78,8 +82,6 @@ run_expect 1 quorate status
 assert_contains "$ERR" own-password
 cp "$WORK/with-passwords.hcl" "$SPEC/cluster.hcl"
 converge
-
-rest_only_in_full_suite
 
 log "a restore from before authentication leaves it on"
 run_expect 0 quorate restore -auto-approve "$(quorate backup list -json | jq -r '[.backups[].id] | min')"

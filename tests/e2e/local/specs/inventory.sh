@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Inventories from a spreadsheet, Terraform and Ansible, with the commands of docs/how-to/fleets.md. A module creates
 # a real cluster from a CSV file, and `import` finds it again through an Ansible inventory.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 
 log "the examples"

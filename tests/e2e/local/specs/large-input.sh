@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Large input is read, or refused at a limit of docs/reference/limits.md, under a cap on memory and with a short error.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 
 SPEC=$WORK/spec
@@ -116,8 +117,6 @@ echo "host[1:100000] key=$long" >hosts.ini
 assert_refused 200 "with its ranges expanded" import -inventory=hosts.ini -group=all -dry-run
 echo "${long}[1:100000]" >hosts.ini
 assert_refused 200 "at most 512 bytes" import -inventory=hosts.ini -group=all -dry-run
-
-rest_only_in_full_suite
 
 log "100,000 declarations"
 numbered 100000 'variable "v%d" { default = 1 }' | spec_with

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `clean` keeps replaced data that has writes which no backup has, and removes what a backup or the living cluster has.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support identity
 

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # What 0.4.0 leaves is taken over: its saved plans apply, and its paused and interrupted runs finish and roll back. The release is
 # built from this repository's history, unless QUORATE_RELEASED names its binary.
-# suite: full
+# suite: nightly
+# needs: git-history
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance
 
 RELEASE_COMMIT=82c32f8b
 if [[ -z ${QUORATE_RELEASED:-} ]]; then
-  git -C "$REPO" cat-file -e "$RELEASE_COMMIT" 2>/dev/null || skip "this checkout lacks the commit $RELEASE_COMMIT"
   build=${CARGO_TARGET_DIR:-$REPO/target}/released
   mkdir -p "$build/source"
   git -C "$REPO" archive "$RELEASE_COMMIT" | tar -x -C "$build/source"

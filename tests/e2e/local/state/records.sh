@@ -2,6 +2,8 @@
 # Tests what quorate stores. Backups are listed, verified and pruned, except those that a run may still need. Runs are
 # shown step by step, even from a damaged journal. Leftovers on hosts are cleaned, and all files are private. A full
 # disk stops a run before its first effect, never in the middle.
+# suite: nightly
+# needs: root
 . "$(dirname "$0")/../../../prelude.sh"
 
 q() { run_expect "$1" quorate "${@:2}" -var release=3.2.32; }
@@ -98,10 +100,6 @@ runs_are_shown() {
 
 # A journal line is synced before the effect that it announces starts.
 on_the_disk_first() {
-  if ! command -v strace >/dev/null; then
-    echo "note: strace is missing, so journal syncing was not checked"
-    return
-  fi
   run_expect 0 strace -f -qq -y -s 160 -e trace=write,fdatasync -o "$WORK/calls" "$QUORATE" "-chdir=$SPEC" backup -var release=3.2.32
   awk '!/journal.jsonl>/ { next }
     announced { if (!/fdatasync/) { print "not synced: " announced; exit 1 } announced = ""; seen++ }
@@ -218,10 +216,5 @@ log "clean"
 leftovers_are_removed
 all_is_private
 "$TESTS/cluster/stop" "$SPEC"
-rest_only_in_full_suite
-if [[ $(id -u) == 0 ]]; then
-  log "a full disk"
-  full_disk
-else
-  echo "note: not root, so a full disk was not tested"
-fi
+log "a full disk"
+full_disk

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests on-demand backups and plans that are saved, shown and applied. Runs the upgrades of both etcd guides from saved
 # plans.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 # Takes a backup, and sets $MANIFEST to its manifest.
@@ -117,7 +117,6 @@ curl -fsS -m 5 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/_coreos.co
 run_expect 0 quorate backup -var release=3.2.32
 assert_eq "$(jq '.v2 != null' "$SPEC"/.quorate/backups/*/manifest.json)" true "the backup has the v2 store"
 "$TESTS/cluster/stop" "$SPEC"
-rest_only_in_exhaustive_suite
 log "2.1.1: a backup, then a saved plan"
 use_process_spec v21
 apply 2.1.1

@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
 # Moves a cluster's state to a store, and uses it from directories that are discarded like CI jobs: an encrypted backup, a
 # race for the lock, and a restore. Runs the commands of the how-to pages on shared state and encryption.
+# suite: default
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pages store
 accept revisions-go-back
 
 start_store
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32
-use_process_spec team 'release = "3.2.32"' 'soak = "0s"' 'keep = 2'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_process_spec team 'release = "3.5.37"' 'soak = "0s"' 'keep = 2'
 run_expect 0 quorate apply -auto-approve
 etcdctl3 put data/password hush-in-etcd >/dev/null
 run_expect 0 quorate backup
@@ -29,7 +31,7 @@ from job run_expect 0 quorate drift
 log "a drift check that cannot read the state does not pass"
 with_wrong_secret from job run_expect 2 quorate drift -all
 assert_contains "$OUT$ERR" "the store denied access"
-with_wrong_secret from job run_expect 2 quorate drift -var release=3.3.27
+with_wrong_secret from job run_expect 2 quorate drift -var release=3.6.18
 
 log "a job's backup outlives its directory, and is encrypted"
 age-keygen -o "$SPEC/key.txt" 2>/dev/null

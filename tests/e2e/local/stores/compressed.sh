@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # Compressed backups in a directory and, encrypted, in a store. Then the compressed snapshots of other tools.
+# suite: full
+# needs: go micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support store
 
@@ -63,10 +65,8 @@ gzip -k "$WORK/snapshot.db"
 zstd -q "$WORK/snapshot.db"
 zstd -q --long=28 <"$WORK/snapshot.db" >"$WORK/long.zst"
 packed=(rke.zip snapshot.db.gz snapshot.db.zst long.zst)
-if [[ -n ${QUORATE_TEST_FULL:-} ]] && command -v go >/dev/null; then
-  go run "$TESTS/tools/go-compress.go" "$WORK/snapshot.db"
-  packed+=(snapshot.db.zlib snapshot.db.Z)
-fi
+go run "$TESTS/tools/go-compress.go" "$WORK/snapshot.db"
+packed+=(snapshot.db.zlib snapshot.db.Z)
 for file in "${packed[@]}"; do
   run_expect 0 quorate backup verify "$WORK/$file"
   head -c -100 "$WORK/$file" >"$WORK/truncated"

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Tests runs with a shared state under faults: a killed controller, a store that goes away, a lock that is taken away,
 # and many controllers that race. A client writes throughout. Arguments select scenarios.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support store maintenance unattended
 

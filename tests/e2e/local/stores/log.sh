@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # An encrypted log in a store continues through an outage of the store and an upgrade. A change of users and a compaction that
 # overtakes it bring a new base. `drift` reports a stopped log, and `recover` needs the key for one that is newer than its survivor.
-# suite: sampled
-# runs: first
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover follow store
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Renames and removes a cluster whose state, encrypted backups and change log are in a store.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support store
 

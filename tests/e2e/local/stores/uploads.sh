@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests uploads that are broken or killed, and retention, also of a backup that the store protects.
-# suite: sampled
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
 use_support store
 

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # The approval prompt on a terminal: only 'yes' continues.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 
 # The pseudo-terminal comes from Python, which only this test requires.
-python3 -c 'import pty' 2>/dev/null || skip_for_now "needs python3 with its pty module"
 
 # apply_with_answer STATUS ANSWER [OPTION...]: runs apply on a terminal.
 apply_with_answer() {

@@ -2,6 +2,7 @@
 # Availability during an upgrade. Reads continue through every member, are drawn on a terminal, and are reported in the
 # summary, the JSON and the report. A stall that exceeds the spec's limit ends the run with no member down, and the next
 # apply continues.
+# suite: nightly
 # shellcheck disable=SC2016 # backticks in expected messages
 . "$(dirname "$0")/../../../prelude.sh"
 
@@ -125,7 +126,6 @@ the_run_has_its_figures
 log "3.2.32 -> 3.3.27 with frozen members, then with write probes"
 a_long_stall_ends_the_run_with_no_member_down
 write_probes_leave_no_key
-rest_only_in_full_suite
 log "2.1.1 -> 2.2.5 with a stall limit"
 use_process_spec elections 'verify = "hash"'
 apply 2.1.1

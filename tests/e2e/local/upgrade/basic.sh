@@ -1,42 +1,11 @@
 #!/usr/bin/env bash
-# Runs the upgrades of both etcd guides on plain processes. Quorate creates the cluster, data is written, and the
-# cluster is upgraded under writing clients, which lose nothing.
+# Quorate creates a cluster of plain processes, and upgrades it under writing clients, which lose nothing. The arguments are
+# the two versions, and the APIs that have data.
+# suite: default 3.5.37 3.6.18 v3
+# suite: full 3.6.18 3.7.5 v3
+# suite: full 3.1.20 3.2.32 v3 v2
+# suite: full 2.1.1 2.2.5 v2
 . "$(dirname "$0")/../../../prelude.sh"
-
-from_3_1_to_3_2() {
-  use_process_spec v31
-  apply 3.1.20
-  put_data_v3
-  put_data_v2 "$(endpoint m1)"
-  local v2 v3
-  v2=$(data_v2 "$(endpoint m2)") v3=$(data_v3)
-  start_writer v31_v3 "$(endpoints)" --api v3
-  start_writer v31_v2 "$(endpoints)" --api v2
-  apply 3.2.32
-  stop_writer v31_v3
-  stop_writer v31_v2
-  assert_eq "$(data_v2 "$(endpoint m2)")" "$v2" "v2 data"
-  assert_eq "$(data_v3)" "$v3" "v3 data"
-  upgraded 3.2.32 3.1.20
-  assert_contains "$APPLIED" "test restore"
-}
-
-from_2_1_to_2_2() {
-  use_process_spec v21
-  apply 2.1.1
-  put_data_v2 "$(endpoint m1)"
-  local v2
-  v2=$(data_v2 "$(endpoint m2)")
-  # 2.2 names in-order keys differently, and so does the restored backup.
-  curl -fsS -m 5 -o /dev/null -X POST -d value=job "$(endpoint m1)/v2/keys/queue"
-  start_writer v21 "$(endpoints)"
-  apply 2.2.5
-  stop_writer v21
-  assert_contains "$(curl -fsS -m 5 "$(endpoint m2)/v2/keys/queue")" '"/queue/0000000000'
-  curl -fsS -m 5 -o /dev/null -X DELETE "$(endpoint m1)/v2/keys/queue?recursive=true"
-  assert_eq "$(data_v2 "$(endpoint m2)")" "$v2" "v2 data"
-  upgraded 2.2.5 2.1.1
-}
 
 # upgraded TO FROM: checks that every member runs TO and that the initial leader went last. There must be a backup, and
 # a rollback point and the old binary for each member.
@@ -57,9 +26,30 @@ upgraded() {
   assert_no_output "files left in scratch" find "$SPEC/.quorate/scratch" -mindepth 1
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
-log "2.1.1 -> 2.2.5"
-from_2_1_to_2_2
-rest_only_in_full_suite
-log "3.1.20 -> 3.2.32"
-from_3_1_to_3_2
+from=$1 to=$2 apis=("${@:3}")
+data() {
+  case $1 in
+    v2) data_v2 "$(endpoint m2)" ;;
+    v3) data_v3 ;;
+  esac
+}
+
+"$TESTS/fixtures/release-dir" "$RELEASES" "$from" "$to"
+use_process_spec upgrade
+apply "$from"
+declare -A before
+for api in "${apis[@]}"; do
+  "put_data_$api" "$(endpoint m1)"
+  before[$api]=$(data "$api")
+  start_writer "$api" "$(endpoints)" --api "$api"
+done
+# 2.2 names in-order keys differently, and so does the restored backup.
+[[ $to != 2.2.* ]] || curl -fsS -m 5 -o /dev/null -X POST -d value=job "$(endpoint m1)/v2/keys/queue"
+
+apply "$to"
+for api in "${apis[@]}"; do
+  stop_writer "$api"
+  assert_output "${before[$api]}" "the $api data" data "$api"
+done
+[[ $to != 2.2.* ]] || assert_contains "$(curl -fsS -m 5 "$(endpoint m2)/v2/keys/queue")" '"/queue/0000000000'
+upgraded "$to" "$from"

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # What a plan can foresee stops it until the user decides: an unverified download, a failed rehearsal, a reservation,
 # the loss of all endpoints and a locked-out client. Hooks that an earlier run owes come first.
+# suite: nightly
+# needs: namespaces
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance members unattended
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A small backup is taken while the release is staged. It is stored only in its own step, and taken again if staging was slow.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 hidden_manifest() { compgen -G "$SPEC/.quorate/backups/.*.part/manifest.json"; }

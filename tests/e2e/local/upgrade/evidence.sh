@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Without `soak`, a member that is done stays under watch. If it crashes and its supervisor starts it again, no other is stopped.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover
 

@@ -1,9 +1,8 @@
 #!/usr/bin/env bash
 # The manifests that real kubeadms write, and that real etcds reject. `update_kubeadm` avoids each (src/plan/tests/kubeadm.rs).
-# suite: full
+# suite: nightly
+# needs: micromamba
 . "$(dirname "$0")/../../../prelude.sh"
-
-command -v micromamba >/dev/null || skip "needs micromamba, to install kubeadm from conda-forge"
 
 # write_manifest KUBEADM ETCD ENTRIES: ENTRIES are more keys of etcd.local, in YAML's flow style.
 write_manifest() {

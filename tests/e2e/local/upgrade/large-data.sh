@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # With a large database, waits are long and are reported, and nothing fails. For a gigabyte, run
 # tests/bench/large-data.sh manually.
-# suite: sampled
+# suite: nightly
 export QUORATE_PROFILE=debug
 free=$(df -Pk "${TMPDIR:-/tmp}" | awk 'NR == 2 { print $4 }')
 if ((free < 6 * 1024 * 1024)); then

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Leadership moves to the next member just before its turn. That member is postponed, the former leader goes first, and
 # the new leader transfers leadership before it stops.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support faults
 

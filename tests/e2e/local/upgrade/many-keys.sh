@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # With many keys, `HashKV` would make clients wait. No command asks a member for it, and different data is still found.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members recover
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Halfway through a rung, the first member runs the next version. No request from quorate may crash a member in that
 # state, and quorate can finish the rung.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 # mixed NAME OLD NEW [VARIABLE...]: makes $SPEC a cluster at OLD whose m1 runs NEW.
@@ -47,7 +47,7 @@ observed() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.0.17 3.1.20 3.2.32 3.3.27 3.4.23 3.5.37 3.6.18
-mapfile -t others < <(sample "3.5.37 3.6.18 2" "3.3.27 3.4.23 2" "3.0.17 3.1.20 2" "3.1.20 3.2.32 2" "3.2.32 3.3.27 2")
+others=("3.5.37 3.6.18 2" "3.3.27 3.4.23 2" "3.0.17 3.1.20 2" "3.1.20 3.2.32 2" "3.2.32 3.3.27 2")
 for rung in "3.4.23 3.5.37 2" "${others[@]}"; do
   read -r old new status <<<"$rung"
   log "$old and $new"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the upgrades of both etcd guides over real SSH, as the calling user and with an ssh config. Quorate creates
 # clusters of plain processes and upgrades them under a writing client.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 # roll NAME FROM TO: creates a cluster at FROM and upgrades it to TO.
@@ -34,6 +34,5 @@ no_masters() { exits_with 1 pgrep -u "$(id -u)" -f "ssh.*$SPEC/.quorate"; }
 start_sshd sshd m1 m2 m3
 log "3.1.20 -> 3.2.32"
 roll ssh31 3.1.20 3.2.32
-rest_only_in_exhaustive_suite
 log "2.1.1 -> 2.2.5"
 roll ssh21 2.1.1 2.2.5

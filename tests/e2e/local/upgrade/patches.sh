@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # A patch release is upgraded and rolled back like a rung, and is installed first if the next rung requires it.
-# suite: sampled
+# suite: nightly
+# needs: amd64
 . "$(dirname "$0")/../../../prelude.sh"
 
 versions() {
   for member in m1 m2 m3; do curl -fsS -m 2 "$(endpoint "$member")/version" | text_field etcdserver; done | sort -u | xargs
 }
 
-[[ $(uname -m) == x86_64 ]] || skip "etcd 3.5.16 is available only for amd64"
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.16 3.5.37 3.6.18
 use_process_spec patches 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = "1000" }'
 apply 3.5.16

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A creation that failed on a port in use resumes. A missing binary is refused while its member runs. After a run is
 # interrupted before the point of no return, the next run pauses there, and only the one after it finishes.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 plan_contains() {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Members that respond differently from most: with HTTP on a separate port (listen-client-http-urls), and a learner,
 # which serves few calls. Both are reported as healthy, and the former are upgraded normally.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 etcdctl() { etcdctl_at "$(endpoints)" "$@"; }

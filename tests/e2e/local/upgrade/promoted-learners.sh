@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # 3.5.16 does not store the promotion of a learner in the database, from which 3.6 reads its members.
-# suite: full
+# suite: nightly
+# needs: amd64
 . "$(dirname "$0")/../../../prelude.sh"
 
-[[ $(uname -m) == x86_64 ]] || skip "etcd 3.5.16 is available only for amd64"
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.16 3.5.37 3.6.18
 use_process_spec learners 'soak = "0s"' 'verify = "hash"'
 apply 3.5.16

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# Refusals on real clusters, before anything is changed: unreachable versions, unhealthy members, addresses that the
-# target version rejects, and stale saved plans.
-# suite: full
+# Refusals on real clusters, before anything is changed: unreachable versions, unhealthy members, and stale saved plans.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 versions() {
@@ -46,7 +45,6 @@ a_member_that_is_down() {
   has_a_plan 3.2.32 || fail "no plan after m2 was started"
 }
 
-nothing_to_do() { quorate plan -detailed-exitcode -var "release=$1"; }
 has_a_plan() {
   local status=0
   quorate plan -detailed-exitcode -var "release=$1" || status=$?
@@ -126,36 +124,6 @@ not_a_plan() {
   assert_output "$before" "processes after a plan that is $1" running
 }
 
-# 3.1 can listen on a host name, but 3.2 exits.
-listens_on_a_name() {
-  local name
-  name=$(awk '$1 ~ /^127\./ { for (i = 2; i <= NF; i++) if ($i != "localhost") print $i }' /etc/hosts | sed -n 1p)
-  if [[ -z $name ]]; then
-    echo "note: /etc/hosts has no local name other than localhost; e2e/hosts/upgrade/listen-names.sh covers this on lab hosts"
-    return
-  fi
-  # Quorate never creates a member that listens on a name.
-  use_process_spec named "address = \"$name\""
-  accept open-to-network
-  apply 3.1.20
-  run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
-  # Reconfigure the members manually.
-  local member
-  for member in m1 m2 m3; do
-    stop_manually "$member"
-    sed -i "s|^\(--listen-client-urls=http://\)[^:]*:|\1$name:|" "$SPEC/members/$member/args"
-    start_manually "$member"
-    wait_for 20 "$member responds again" responds "$member"
-  done
-  wait_for 30 "the edits are accepted" quorate apply -refresh-only -auto-approve -var release=3.1.20
-  wait_for 30 "all members agree on the leader" nothing_to_do 3.1.20
-  refused 3.2.32 listen-urls-are-ips "http://$name:" m1 m2 m3
-  # 3.2 makes an exception for localhost.
-  use_process_spec localhost 'address = "localhost"'
-  apply 3.1.20
-  run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
-}
-
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.0.17 3.1.20 3.2.32 3.3.27
 use_process_spec refusals
 apply 3.1.20
@@ -168,5 +136,3 @@ unhealthy_members
 a_member_that_is_down
 log "saved plans"
 saved_plans
-log "listen URLs by name"
-listens_on_a_name

@@ -2,7 +2,7 @@
 # Options that the new version rejects, on a live member of the last version that accepts them. If the spec keeps
 # settings, the upgrade is refused with a suggested change. If it allows rewrites, they are rewritten in the member's
 # step. They are restored with the old binary, both after a failed start and by a rollback.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 accept revisions-go-back clients-locked-out tls-goes-back
 

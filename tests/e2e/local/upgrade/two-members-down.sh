@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Two of three members are down, so one started alone would never get a quorum. Apply starts both at once on their
 # current binaries, and no upgrade starts before that.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 # Prints the leader according to the v2 API.
@@ -70,7 +70,6 @@ upgraded() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32 3.5.37
-for version in $(sample 3.5.37 2.2.5 3.2.32); do brought_up "$version"; done
+for version in 3.5.37 2.2.5 3.2.32; do brought_up "$version"; done
 upgraded 3.1.20 3.2.32 v3
-rest_only_in_exhaustive_suite
 upgraded 2.1.1 2.2.5 v2

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # With more than 50 MB of v2 data, the etcd guide requires a wait after each member. The plan shows the wait that the
 # spec sets, and apply honors it.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 values=60 value_bytes=500000

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # An upgrade is undone after TLS was enabled. The old version comes back, and TLS stays.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
 

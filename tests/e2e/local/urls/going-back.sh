@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A move to TLS is interrupted, and the earlier spec is applied. It must bring the cluster back, or name the way forward.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
 accept revisions-go-back
@@ -20,7 +20,7 @@ converges_or_advises() {
   assert_eq "$(listed peerURLs | tr , '\n' | cut -d: -f1 | sort -u | wc -l)" 1 "the number of peer schemes"
 }
 
-mapfile -t points < <(sample "outcome rewrite-settings" "outcome start" "intent stop")
+points=("outcome rewrite-settings" "outcome start" "intent stop")
 for point in "${points[@]}" "outcome update-peer-urls"; do
   log "to optional, until the $point"
   use_process_spec "back-${point#* }" "release = \"$version\"" 'soak = "0s"' 'verify = "hash"'
@@ -36,7 +36,7 @@ for point in "${points[@]}" "outcome update-peer-urls"; do
   [[ $point == *update-peer-urls ]] || "$TESTS/cluster/stop" "$SPEC"
 done
 
-mapfile -t points < <(sample "outcome start" "outcome rewrite-settings")
+points=("outcome start" "outcome rewrite-settings")
 for point in "${points[@]}" finished; do
   log "to required, until it has $point, and back to optional"
   declare_ca ca 'tls = "required"'

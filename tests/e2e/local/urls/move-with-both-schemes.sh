@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A member that serves TLS but advertises HTTP moves only with a certificate for its new address.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support urls
 accept endpoints-replaced

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # etcd 3.4.23 never gets a client port with both HTTP and HTTPS, and the refusal's advice leads to TLS.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
 

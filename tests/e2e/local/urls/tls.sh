@@ -1,7 +1,9 @@
 #!/usr/bin/env bash
 # Takes a plain cluster to optional and then to required TLS under the writer, through crashes, as docs/how-to/tls.md shows.
 # Then corrects the member list, and moves a member to another address.
-# runs: first
+# suite: full 3.5.37
+# suite: nightly 3.6.18
+# suite: nightly 3.7.5
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A wrong peer URL in the member list does not keep one apply from moving or adding members.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support members maintenance
 

@@ -2,7 +2,7 @@
 # Upgrades from 2.1.1 to 3.5.37 in one apply under writing clients, with v2 keys from the start and v3 keys as soon as
 # 3.0 serves them. All keys are present at the end and in each rung's backup. 3.4 is configured to keep serving v2, and
 # log entries from 2.1 that 3.5 cannot replay are cleared.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 runs() { find "$SPEC/.quorate/runs" -name journal.jsonl | wc -l; }

@@ -2,7 +2,7 @@
 # The rung from 2.3 to 3.0, under a writing client. A member that has run 3.0 cannot roll back with its data, so it
 # leaves the cluster and rejoins empty on 2.3. This happens automatically if 3.0 fails to start, and through `rollback`
 # for two members, for one, and when that is killed halfway.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 accept revisions-go-back
 

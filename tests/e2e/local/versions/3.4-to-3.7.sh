@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # Three rungs in one apply, from 3.4.23 to 3.7.5, on an idle cluster that was created on 3.4 and has received health
 # requests. Each request left a log entry that makes 3.6 and 3.7 exit.
-# The default suite does this on lab hosts.
-# suite: exhaustive
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.37 3.6.18 3.7.5

@@ -3,7 +3,8 @@
 # quorate adds with their binary and removes on upgrade. Downgrades from 3.6.18 in one apply under a writing client,
 # upgrades again, and kills a downgrade after one member, once to reverse it and once to finish it. Needs 3.4.32 or
 # later.
-# suite: sampled
+# suite: nightly
+# needs: github
 . "$(dirname "$0")/../../../prelude.sh"
 
 option=--next-cluster-version-compatible=true
@@ -23,7 +24,6 @@ killed_after_one() {
   for member in m1 m2 m3; do wait_for 20 "$member responds" responds "$member"; done
 }
 
-"$TESTS/fixtures/get" 3.4.45 >/dev/null || skip "etcd 3.4.32 and later is available only as an upstream release, and upstream is unreachable"
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.4.45 3.5.37 3.6.18
 use_process_spec down 'soak = "0s"' 'settings = { snapshot-count = "2000" }'
 apply 3.6.18

@@ -3,7 +3,7 @@
 # killed right after the downgrade is enabled and again after one member, and apply finishes it. The cluster is then
 # upgraded to 3.6.18 again. A downgrade can be reversed halfway, and a member whose older binary fails to start is
 # rolled back. Downgrades that etcd does not support are refused.
-# suite: sampled
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 
 # has ENTRY EFFECT NUMBER: succeeds once the newest journal has NUMBER matching lines.

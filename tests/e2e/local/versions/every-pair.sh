@@ -1,11 +1,21 @@
 #!/usr/bin/env bash
 # Tests each rung separately, under a writing client: upgrade one member and roll back, upgrade two and roll back from
-# the pause, then upgrade all. The full suite takes every third rung, because other scripts cross them all up to 3.7.
+# the pause, then upgrade all.
 #
-# 2.3 -> 3.0 has its own test, because it has no binary rollback. The knowledge tests (e2e/local/harness/rust-tests.sh) check
+# 2.3 -> 3.0 has its own test, because it has no binary rollback. The knowledge tests (e2e/local/rust/etcd.sh) check
 # that an old binary rejects data that the new one wrote.
-# suite: sampled
-# runs: first
+# suite: nightly rung 2.1.1 2.2.5 v2
+# suite: nightly rung 2.2.5 2.3.8 v2
+# suite: nightly rung 3.0.17 3.1.20 v3
+# suite: nightly rung 3.1.20 3.2.32 v3
+# suite: nightly rung 3.2.32 3.3.27 v3
+# suite: nightly rung 3.3.27 3.4.23 v3
+# suite: nightly rung 3.4.23 3.5.37 v3
+# suite: nightly rung 3.5.37 3.6.18 v3
+# suite: nightly rung 3.6.18 3.7.5 v3
+# suite: nightly rung 3.7.5 3.8.0-alpha.0 v3
+# suite: nightly nothing_written
+# suite: nightly marked_as_removed
 . "$(dirname "$0")/../../../prelude.sh"
 use_support rollback
 
@@ -117,18 +127,9 @@ marked_as_removed() {
   "$TESTS/cluster/stop" "$SPEC"
 }
 
-mapfile -t rungs < <(sample_every 3 "2.1.1 2.2.5 v2" "2.2.5 2.3.8 v2" "3.0.17 3.1.20 v3" "3.1.20 3.2.32 v3" "3.2.32 3.3.27 v3" \
-  "3.3.27 3.4.23 v3" "3.4.23 3.5.37 v3" "3.5.37 3.6.18 v3" "3.6.18 3.7.5 v3" "3.7.5 3.8.0-alpha.0 v3")
-versions=(3.0.17 3.1.20 3.4.23 3.5.37 3.6.18)
-for rung in "${rungs[@]}"; do
-  read -r from to api <<<"$rung"
-  versions+=("$from" "$to")
-done
-mapfile -t versions < <(printf '%s\n' "${versions[@]}" | sort -uV)
-"$TESTS/fixtures/release-dir" "$RELEASES" "${versions[@]}"
-for rung in "${rungs[@]}"; do
-  read -r from to api <<<"$rung"
-  rung "$from" "$to" "$api"
-done
-nothing_written
-marked_as_removed
+if [[ $1 == rung ]]; then
+  "$TESTS/fixtures/release-dir" "$RELEASES" "$2" "$3"
+else
+  "$TESTS/fixtures/release-dir" "$RELEASES" 3.0.17 3.1.20 3.4.23 3.5.37 3.6.18
+fi
+"$@"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A cluster on an older patch is told of its flaws, is defragmented safely, and loses them in an upgrade whose mirror has
 # only an older patch for the intermediate rung.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support pages
 
@@ -39,7 +40,6 @@ run_expect 2 quorate drift
 assert_contains "$OUT" "release-exposure (warning)"
 defrag_syncs 3
 
-rest_only_in_full_suite
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.6.14 3.7.5
 
 log "an archive with a wrong digest is not skipped for an older patch"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Upgrades across several minor versions in one apply, under a writing client. Each rung gets its own backup and run.
 # The upgrade is stopped after a rung by -until, and continued through a Ctrl-C.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 runs() { find "$SPEC/.quorate/runs" -name journal.jsonl | wc -l; }

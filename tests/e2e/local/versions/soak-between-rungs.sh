@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A multi-version upgrade waits between rungs if the spec sets rung_soak, and Ctrl-C ends it there.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32 3.3.27 3.4.23

@@ -2,8 +2,7 @@
 # Upgrades from 3.4.23 to 3.7.1 on an idle cluster that was created on 3.4 and has received health requests, so its logs
 # contain entries that 3.6 and 3.7 cannot read. Without clearing them, the first upgraded member exits at startup and is
 # rolled back. With clearing, every rung succeeds under a writing client, which loses nothing.
-# suite: sampled
-# runs: first
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 
 snapshots() { find "$SPEC/members" -path '*/data/member/snap/*.snap' | wc -l; }

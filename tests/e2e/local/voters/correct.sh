@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Stale raft voters are found on followers and on the leader, block every stop, and are corrected without losing a write.
+# suite: full
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance members voters
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Raft counts three of five members, so a majority of the five can lack a write. No correction lets such a majority elect a leader.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance members voters
 

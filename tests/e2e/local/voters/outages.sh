@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Stale voters that leave out a listed member are corrected, and a cluster that they have cost its quorum is recovered.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance members voters
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # No restart by quorate, and no restart after one of its membership changes, leaves raft with stale voters.
-# suite: sampled
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance members voters
 

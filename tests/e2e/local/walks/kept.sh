@@ -1,9 +1,7 @@
 #!/usr/bin/env bash
-# Replays the routes that have found a fault: every fourth, or with --exhaustive all.
-# suite: full
-# runs: first
+# Replays the routes that have found a fault.
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support walks
 
-mapfile -t routes < <(sample_every 4 "$TESTS"/tools/walker/routes/processes-*.json)
-walker replay "${routes[@]}"
+walker replay "$TESTS"/tools/walker/routes/processes-*.json

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Takes one short random walk on plain processes.
-# suite: full
+# suite: nightly
 . "$(dirname "$0")/../../../prelude.sh"
 use_support walks
 
