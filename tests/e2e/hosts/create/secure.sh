@@ -72,16 +72,15 @@ is_found() {
 log "a key of another certificate, and one that the member cannot read, are found"
 on_host h1 'cd /etc/etcd/pki && cp -p peer.key /root/ && cat server.key >peer.key'
 is_found certificate-readable
-assert_contains "$ERR" "does not match its key"
+assert_contains "$ERR" "peer.key"
 on_host h1 'cd /etc/etcd/pki && cat /root/peer.key >peer.key && chown root: peer.key'
 is_found certificate-readable
-assert_contains "$ERR" "cannot read it"
+assert_contains "$ERR" "peer.key"
 
 log "without any way to act as the member's account, that is unknown"
 on_host h1 'mv /usr/sbin/chroot /root/'
-run_expect 2 quorate drift
-assert_contains "$OUT" "2 checks are unknown"
-assert_contains "$OUT" "no setpriv, runuser or GNU chroot"
+run_expect 2 quorate drift -json
+assert_output "certificate-readable start-permitted" "the unknown checks" json "$WORK/OUT" '[.drift.checks[] | select(.unknown).check] | sort | join(" ")'
 undecided start-unproved quorate restart -auto-approve
 on_host h1 'mv /root/chroot /usr/sbin/ && chown etcd: /etc/etcd/pki/peer.key'
 

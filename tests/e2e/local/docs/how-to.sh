@@ -69,8 +69,12 @@ assert_pages_show "$REPO"/src/plan/tests/snapshots/*__unavailable_release.snap h
 assert_pages_show "$REPO"/src/view/snapshots/*__a_run_in_which_clients_stalled_too_long_in_a_pipe.snap runs
 
 run_shown create 0 "quorate apply" "$UNMARKED_STEPS"
+# An imported spec has no backup block.
+cp "$SPEC/cluster.hcl" "$WORK/cluster.hcl"
+without_backup_block
 run_shown adopt-over-ssh 0 "quorate validate"
 run_shown adopt-over-ssh 0 "quorate plan"
+cp "$WORK/cluster.hcl" "$SPEC/cluster.hcl"
 # Not run here, because it needs a host with that user. e2e/hosts/observe/import.sh covers the same options with other
 # addresses.
 echo "adopt-over-ssh: quorate import -user=deploy -sudo 10.0.0.11" >>"$WORK/typed"
@@ -189,7 +193,7 @@ run_elsewhere move-data
 # hosts/members/terraform.sh
 run_elsewhere terraform
 # hosts/settings/adopted.sh
-run_elsewhere drift#keep-a-manual-change
+run_elsewhere drift#manual-changes drift#keep-a-manual-change
 # local/versions/exposure.sh and local/voters/correct.sh
 run_elsewhere drift#known-flaws-of-a-release troubleshoot#stale-voters
 # local/identity/basic.sh, local/fleet/basic.sh and team.sh, and local/specs/inventory.sh

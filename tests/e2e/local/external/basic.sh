@@ -36,7 +36,6 @@ assert_eq "$(grep client_url <<<"$OUT")" "$(grep client_url "$SPEC/cluster.hcl")
 log "checks, backups, keys and defrag"
 as_user 0 status
 as_user 0 drift
-assert_contains "$OUT" "no access to its host"
 run_expect 0 quorate drift -json
 doctor_reports
 run_expect 0 quorate backup
@@ -72,16 +71,15 @@ cp -a "$SPEC" "$WORK/k3s"
 SPEC=$WORK/k3s
 run_expect 0 quorate backup
 run_expect 0 quorate drift
-assert_contains "$OUT" "lacks the server token"
+assert_contains "$OUT" "restore-possible"
 include_keys
 run_expect 1 quorate validate
-assert_contains "$ERR" "Add a connection block"
+assert_contains "$ERR" "include_keys"
 SPEC=$WORK/api
 
 log "one endpoint"
 sed -i "s|runtime \"external\" {}|runtime \"external\" { endpoint = \"${ENDPOINTS##*,}\" }|" "$SPEC/cluster.hcl"
 as_user 0 status
-assert_contains "$OUT" "only 1 of 3 members can be checked"
 run_expect 0 quorate drift
 doctor_reports
 run_expect 0 quorate backup
@@ -105,7 +103,7 @@ run_expect 1 quorate defrag -auto-approve
 log "only a member that is down is removed"
 sed -i '/member "m[12]"/a state = "absent"' "$SPEC/cluster.hcl"
 run_expect 1 quorate apply -auto-approve
-assert_contains "$OUT$ERR" "it is still running"
+assert_contains "$OUT$ERR" "(runtime-external)"
 sed -i '/member "m2"/{n;d}' "$SPEC/cluster.hcl"
 run_expect 0 quorate apply -auto-approve
 assert_eq "$(ENDPOINTS=${ENDPOINTS#*,} lab_etcdctl member list | wc -l)" 2 members

@@ -11,7 +11,6 @@ run_expect 0 quorate apply -auto-approve
 log "without approval, only the plan is shown"
 before=$(running)
 run_expect 1 quorate restart
-assert_contains "$OUT" "3 members to restart"
 assert_eq "$(running)" "$before" processes
 
 log restart

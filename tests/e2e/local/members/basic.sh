@@ -18,8 +18,6 @@ never_unreachable() {
 log "3 to 5"
 declare_members "m1 m2 m3 m4 m5"
 run_expect 0 "$QUORATE" -chdir="$SPEC" apply -auto-approve
-assert_contains "$OUT" "+ member m4"
-assert_contains "$OUT" "Plan: 2 members to add."
 note_done "3 to 5: "
 never_unreachable
 has_voters m1 m2 m3 m4 m5

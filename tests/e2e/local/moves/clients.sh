@@ -72,6 +72,7 @@ assert_no_changes 3.5.37
 assert_no_file "$SPEC/calls"
 "$TESTS/cluster/stop" "$source_spec"
 elsewhere rebuilt
+accept old-members-stopped
 run_expect 0 quorate restore -auto-approve "$backup"
 assert_eq "$(<"$SPEC/calls")" "$old $(urls m2 m3) down"
 assert_no_changes 3.5.37

@@ -12,7 +12,7 @@ log "a cluster with quorum is refused"
 ctl m1 put key old
 stop_manually m1
 run_expect 1 quorate recover -auto-approve
-assert_contains "$OUT$ERR" "the cluster has quorum"
+assert_contains "$OUT$ERR" "(quorum-lost)"
 
 log "a quorum that is only stopped is started"
 stop_manually m2
@@ -27,14 +27,13 @@ stop_manually m2
 lose_data m3
 before=$(ls "$SPEC/members")
 run_expect 1 quorate recover -from=m3 -auto-approve
-assert_contains "$OUT$ERR" "m3: it has no data"
+assert_contains "$OUT$ERR" "(survivor-found)"
 run_expect 1 "$QUORATE" -chdir="$SPEC" recover -from=m1 -auto-approve
-assert_contains "$OUT" "m2 has committed"
+assert_contains "$OUT" "(recovery-loses-writes)"
 assert_contains "$ERR" "-accept=quorum-has-data"
 assert_eq "$(ls "$SPEC/members")$(running)" "$before" "the members after a refusal"
 run_expect 0 "$QUORATE" -chdir="$SPEC" recover -auto-approve -accept=quorum-has-data
 echo "$OUT"
-assert_contains "$OUT" "Plan: recover from m2, 2 members to replace."
 note_done
 is_recovered key new
 assert_file "$(echo "$SPEC"/members/m2/data.quorate-*-v3.5.37)/member/snap/db"

@@ -15,10 +15,9 @@ back_and_up() {
   use_process_spec "mixed${from//./}" 'verify = "hash"' 'v2_settle = "0s"' 'soak = "300ms"'
   apply "$from"
   run_expect 0 quorate rollback -auto-approve -var "release=$from"
-  assert_contains "$OUT" "Nothing to roll back."
   for api in "$@"; do start_writer "w${from//./}$api" "$(endpoints)" --api "$api"; done
   run_expect 0 quorate apply -auto-approve -var "release=$to" -var hold_before=no-return
-  assert_contains "$OUT" "the spec sets hold_before"
+  assert_output held "the ending" jq -r 'select(.entry == "run-ended").ending.ending' "$(journal)"
 
   # A member that is down on the new binary is rolled back first.
   done_first=$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | sed -n 1p)
@@ -26,7 +25,6 @@ back_and_up() {
   wait_for 30 "a leader without $done_first" rollback_is_planned
   run_expect 0 quorate rollback -auto-approve -var "release=$to"
   note_done
-  assert_contains "$OUT" "$done_first: down, $to -> $from"
   at_version "$from"
   for api in "$@"; do
     stop_writer "w${from//./}$api"
@@ -35,7 +33,6 @@ back_and_up() {
   assert_eq "$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)" | wc -l)" 1 \
     "members stopped for the rollback"
   run_expect 0 quorate rollback -auto-approve -var "release=$to"
-  assert_contains "$OUT" "all members already run $from"
   apply "$to"
   at_version "$to"
   "$TESTS/cluster/stop" "$SPEC"

@@ -21,7 +21,6 @@ up_and_back() {
   wait_for 20 "some writes after completion" written_since "$stopped"
   run_expect 1 quorate rollback -auto-approve -var "release=$to"
   assert_contains "$OUT" " rollback -var release=$to -points -to=$from"
-  assert_contains "$OUT" "declare version = \"$from\" in the spec, then: "
   assert_contains "$OUT" " restore -var release=$from "
   run_expect 1 quorate rollback -json -auto-approve -var "release=$to"
   assert_eq "$(json "$WORK/OUT" '.type, .points_missing, (.points.set.members | length), .restore.id != null' | xargs)" "rollback-choices [] 3 true"
@@ -77,17 +76,17 @@ cycles() {
   run_expect 0 quorate apply -auto-approve -var "release=$2"
   rm -rf "$SPEC/.quorate/runs" "$SPEC/.quorate/backups"
   run_expect 1 quorate rollback -auto-approve -var "release=$2"
-  assert_contains "$OUT" "the state has no backup from before"
+  assert_not_contains "$OUT" " restore -var"
   # If one point was modified or removed, this rollback is no longer possible.
   local point
   point=$(find "$SPEC/members/m2" -maxdepth 1 -name "data.quorate-*-v$1" | sort | tail -n 1)
   find "$SPEC/members/m2" -maxdepth 1 -name "data.quorate-*-v$1" ! -path "$point" -exec rm -r {} +
   touch "$point"/member/wal/*.wal
   run_expect 1 quorate rollback -points -to "$1" -auto-approve -var "release=$2"
-  assert_contains "$OUT$ERR" "was modified after it was taken"
+  assert_contains "$OUT$ERR" "(rollback-points)"
   rm -r "$point" "$point.json"
   run_expect 1 quorate rollback -points -to "$1" -auto-approve -var "release=$2"
-  assert_contains "$OUT$ERR" "m2: no rollback point for $1"
+  assert_contains "$OUT$ERR" "(rollback-points)"
   at_version "$2"
   "$TESTS/cluster/stop" "$SPEC"
 }

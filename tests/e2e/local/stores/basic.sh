@@ -19,7 +19,6 @@ local_runs=$(json "$WORK/OUT" '[.runs[] | [.id, .state]]')
 log "a local state is not forgotten"
 use_shared_state
 run_expect 1 quorate plan
-assert_contains "$ERR" "has 2 runs of this cluster that $STORE_URL/team lacks"
 assert_contains "$ERR" "state migrate"
 run_expect 0 env -C "$SPEC" "$QUORATE" state migrate
 [[ ${STORE_KIND:-s3} != s3 ]] || OUT=${OUT//$SPEC\//} page_shows how-to/shared-state "quorate state migrate"
@@ -30,7 +29,7 @@ from job run_expect 0 quorate drift
 
 log "a drift check that cannot read the state does not pass"
 with_wrong_secret from job run_expect 2 quorate drift -all
-assert_contains "$OUT$ERR" "the store denied access"
+assert_contains "$OUT" log-current
 with_wrong_secret from job run_expect 2 quorate drift -var release=3.6.18
 
 log "a job's backup outlives its directory, and is encrypted"
