@@ -3,6 +3,7 @@
 
 use super::holdings::{self, OlderData};
 use crate::facts::survey::Survey;
+use crate::facts::swap_markers::has_served_previous_data;
 use crate::knowledge::{Feature, Knowledge};
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
@@ -110,7 +111,7 @@ pub(in crate::plan) fn attach(plan: &mut Plan, input: &Input<'_>, watchers: &Wat
         Notes::One(note) if plan.request.undoes_restore() => Some(note),
         _ => None,
     };
-    let undoes_served = undone.as_ref().is_some_and(|note| restored_data_may_have_served(&survey, note));
+    let undoes_served = undone.as_ref().is_some_and(|note| restored_data_may_have_served(input, note));
     if !is_recovery && !undoes_served && plan.way_back() != Some(WayBack::Points) {
         return Ok(());
     }
@@ -167,7 +168,12 @@ pub(in crate::plan) fn has_database(knowledge: &Knowledge, version: &Version) ->
 
 /// Restored data that has never served has shown clients nothing. An interrupted undo has moved away the data that shows whether a
 /// member has run.
-pub(in crate::plan) fn restored_data_may_have_served(survey: &Survey<'_>, note: &Replacement) -> bool {
+pub(in crate::plan) fn restored_data_may_have_served(input: &Input<'_>, note: &Replacement) -> bool {
+    // The members that have run are then those that the restore had not reached.
+    if has_served_previous_data(input.inventory, note) {
+        return false;
+    }
+    let survey = &Survey::from_inventory(input.inventory);
     let mut each = survey.members.iter().filter_map(|member| member.view.data_dir());
     may_have_served(survey) || (note.phase != ReplacementPhase::Replacing && each.any(|data| note.is_undone_in(data)))
 }

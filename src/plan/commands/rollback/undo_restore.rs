@@ -98,7 +98,7 @@ fn steps(input: &Input<'_>, survey: &Survey<'_>, note: &Replacement, choices: Re
         let why = "the restore has only moved the previous data aside";
         steps.push(Step::new(Action::RevertData(Box::new(revert)), why).undo(Undo::MoveBack));
     }
-    let has_served = revisions::restored_data_may_have_served(survey, note);
+    let has_served = revisions::restored_data_may_have_served(input, note);
     if has_served && revisions::has_database(input.knowledge, &note.from) {
         let members = note.members.clone();
         steps.push(Step::carry_over(CarryOver { id: note.id.clone(), members, is_in_place: true, resumes: false }));
