@@ -330,6 +330,13 @@ mod tests {
         assert!(FileEdit::between(&file(old), "[Service]\n").is_err());
     }
 
+    #[test]
+    fn a_rollback_can_remove_the_drop_in_that_quorate_has_written() {
+        let text = "# By quorate: ExecStart of /lib/systemd/system/etcd.service, with options that its etcd knows.\n\
+                    [Service]\nExecStart=\nExecStart=/usr/local/bin/etcd --logger=zap \"--name=h2\"\n";
+        assert_eq!(unknown_values(text).count(), 0, "{:?}", unknown_values(text).collect::<Vec<_>>());
+    }
+
     fn file(text: &str) -> SettingsFile {
         SettingsFile { path: "/etc/etcd.yml".to_owned(), kind: SettingsKind::ConfigFile, text: text.to_owned() }
     }

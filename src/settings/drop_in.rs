@@ -4,6 +4,8 @@
 //! `files` are the paths and texts of a unit and its drop-ins, in the order in which systemd reads them: the unit
 //! first, then the drop-ins by file name, whichever directory they are in.
 
+use crate::facts::redaction::unknown_values;
+
 const DIRECTORY: &str = "/etc/systemd/system";
 
 /// Read last, because the last `ExecStart` wins.
@@ -30,6 +32,16 @@ pub fn for_variables(files: &[(&str, &str)], packaged: usize) -> Result<String, 
     match packaged {
         0 => path(files, packaged, VARIABLES),
         _ => path(files, packaged, &format!("{}-quorate.conf", file_name(files[packaged].0))),
+    }
+}
+
+/// Refuses a new drop-in that would repeat a secret of the packaged file `source`, because a plan has the drop-in's whole text.
+pub fn check_copy(text: &str, source: &str) -> Result<(), String> {
+    match unknown_values(text).next() {
+        None => Ok(()),
+        Some(_) => Err(format!(
+            "it is set in {source}, which belongs to a package, and a drop-in would repeat a value that may be a secret"
+        )),
     }
 }
 

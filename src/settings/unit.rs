@@ -241,6 +241,7 @@ fn editable(files: &[(&str, &str)], command: &Command) -> Result<(String, String
         "# By quorate: ExecStart of {path}, with options that its etcd knows.\n[Service]\nExecStart=\nExecStart={}\n",
         words.join(" ")
     );
+    drop_in::check_copy(&copy, path)?;
     let command = find(&[(&drop_in, &copy)])?;
     Ok((drop_in, copy, command))
 }

@@ -41,6 +41,7 @@ pub fn restated(files: &[(&str, &str)], packaged: usize) -> Result<(String, Stri
         }
     }
     let source = files[packaged].0;
+    drop_in::check_copy(&lines, source)?;
     Ok((path, format!("# By quorate: replaces the {KEY} settings of {source}.\n[Service]\n{KEY}=\n{lines}")))
 }
 

@@ -121,8 +121,8 @@ pub(super) fn is_value(value: &str) -> bool {
     KNOWN.is_match(value)
 }
 
-/// Whether this word of a comment is an ordinary one.
+/// Whether this word of a comment is an ordinary one, or in the header of quorate's own drop-in.
 pub(super) fn is_prose(word: &str) -> bool {
-    static PROSE: LazyLock<Regex> = LazyLock::new(|| whole(&["[A-Za-z][a-z]{0,13}[.:!?]?"]));
+    static PROSE: LazyLock<Regex> = LazyLock::new(|| whole(&["[A-Za-z][a-z]{0,13}[.:!?]?", "ExecStart"]));
     PROSE.is_match(word)
 }

@@ -163,6 +163,11 @@ fn uneditable_unit_variables_are_left_to_the_user() {
     let unit = "/etc/systemd/system/etcd.service";
     check("/lib/systemd/system/etcd@.service", "[Service]\nEnvironment=ETCD_DEBUG=true\n", "belongs to a package");
     check("/lib/systemd/system/etcd.service", "[Service]\nEnvironment=ETCD_DEBUG=%i\n", "specifiers");
+    check(
+        "/lib/systemd/system/etcd.service",
+        "[Service]\nEnvironment=ETCD_DEBUG=true LOGIN=root:hunter2\n",
+        "may be a secret",
+    );
     check(unit, "[Service]\nEnvironment=ETCD_DEBUG=%i\n", "specifiers");
     // The variable is reset or has another value here, so a file that was not read must set it.
     check(unit, "[Service]\nEnvironment=ETCD_DEBUG=true\nEnvironment=\n", "does not read in full");
